@@ -24,7 +24,7 @@ describe.each(ENGINES)("%s", (engine) => {
   ])("a worker %s", async (_, gapS, expected) => {
     await using app = await application(engine);
     const outbox = app.outbox({ note: {} });
-    const handled = [];
+    const handled: string[] = [];
     const workUntil = async (name: string): Promise<void> => {
       await outbox.enqueue(app.db, "note", { name });
       const worker = outbox.work({ note: ({ body }) => void handled.push(body.name) });

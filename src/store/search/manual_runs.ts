@@ -22,10 +22,9 @@ export async function manualRuns(tables: Tables): Promise<ReadonlyMap<string, Ma
     `SELECT e.created_at AS at, e.target_id AS id, e.details, o.seq, o.status, o.reason_code
      FROM ${log} e LEFT JOIN ${tables.schema}.dispatch_outbox o ON o.id = e.target_id
      WHERE e.id IN (
-       SELECT max(id) FROM ${log}
-       WHERE id > (SELECT max(id) FROM ${log}) - ${LATEST_ENTRIES}
-         AND action = 'dispatch.schedule_run'
-       GROUP BY details)
+       SELECT max(id)
+       FROM (SELECT id, action, details FROM ${log} ORDER BY id DESC LIMIT ${LATEST_ENTRIES}) latest
+       WHERE action = 'dispatch.schedule_run' GROUP BY details)
      ORDER BY e.id`,
   );
   return new Map(

@@ -162,11 +162,10 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     await job.pass(NIGHT);
 
     // The job has read its messages by the time that it writes the new alert.
-    const write = JobRequests.prototype.alert;
     using spy = spyOn(JobRequests.prototype, "alert");
     spy.mockImplementationOnce(async function (alert) {
       await job.received();
-      return write.call(this, alert);
+      return this.alert(alert);
     });
     await job.succeeds();
     expect(await job.received()).toBe("is overdue,recovered");

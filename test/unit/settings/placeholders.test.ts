@@ -107,5 +107,6 @@ test("a null that is written out is no unquoted placeholder", () => {
   const http = `${URL}, body: { a: { title: null }, b: { owner: ~ }, c: [null] }`;
   const [endpoint] = endpointsOf(careful(`dispatch: { http: { ${http} } }`).settings);
   expect(endpoint?.mistakes).toEqual([]);
-  expect(endpoint?.body.join("")).toBe('{"a":{"title":null},"b":{"owner":null},"c":[null]}');
+  const literals = endpoint?.body.filter((part) => typeof part === "string");
+  expect(literals?.join("")).toBe('{"a":{"title":null},"b":{"owner":null},"c":[null]}');
 });

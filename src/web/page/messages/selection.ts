@@ -6,7 +6,6 @@
  * leaves the page, as under Pending during an attempt, is read by its ID and stays in the table.
  */
 import { useState } from "preact/hooks";
-import { readRef } from "../../../core/ref.ts";
 import type { ListRow, Messages, Rows } from "../../shapes.ts";
 import type { ViewLoader } from "../server/answer.ts";
 import { connection } from "../server/connection.ts";
@@ -80,7 +79,7 @@ export function withChecked(listed: readonly ListRow[], selection: RowSelection)
 
 /** Within a source, the list goes by number, because a batch has one time for all its messages. */
 function isOlder(row: ListRow, than: ListRow): boolean {
-  const isSameSource = readRef(row.ref).source === readRef(than.ref).source;
-  if (!isSameSource) return row.createdAt < than.createdAt;
+  const sourceOf = ({ ref }: ListRow): string => ref.replace(/\d+$/, "");
+  if (sourceOf(row) !== sourceOf(than)) return row.createdAt < than.createdAt;
   return row.ref.localeCompare(than.ref, "en", { numeric: true }) < 0;
 }

@@ -13,7 +13,7 @@ const OVERDUE_FACTOR = 1.1;
 /** @param isStateReliable false if the state file was lost or cannot be written */
 export function reportOfFailure(
   flags: JobFlags,
-  state: JobState,
+  state: JobState & Pick<StoredState, "untriedAlertId">,
   isStateReliable: boolean,
   now: number,
 ): JobReport | undefined {
@@ -21,10 +21,12 @@ export function reportOfFailure(
   const report = { event: "failed", at: now, down_since: downSince } as const;
   if (flags.reportsAlways || !isStateReliable) return report;
 
+  // After a sleep, a runner may yet postpone an untried alert, so that does not use up the grace.
+  const graceSince = state.untriedAlertId === undefined ? downSince : (state.failingSince ?? now);
   const isQuiet =
     state.lastReport?.event === "failed"
       ? isWithin(timeBetweenReminders(flags), state.lastReport.at, now)
-      : isWithin(flags.graceS, downSince, now);
+      : isWithin(flags.graceS, graceSince, now);
   return isQuiet ? undefined : report;
 }
 

@@ -166,8 +166,8 @@ export function valueOf(written: Written, path: readonly Key[], scope: Scope): V
   return isFilled ? { ...secret, parts: partsOf(written, scope) } : secret;
 }
 
-/** The start of a GraphQL document, in which `{ id }` selects a field of the response. */
-const GRAPHQL = /^\s*(?:mutation|query)(?:\s+\w+)?\s*[({]/;
+/** The start of a GraphQL document. Outside its strings, braces select fields of the response. */
+const GRAPHQL = /^\s*(?:#.*\n\s*)*(?:(?:mutation|query)(?:\s+\w+)?|\{\s*\w+)\s*[({]/;
 
 /**
  * Checks the braces of a value that is not one known placeholder.
@@ -180,16 +180,18 @@ function checkBraces(written: string, isFilled: boolean, path: readonly Key[], s
 
   for (const { 0: braced, index } of bracesIn(written)) {
     const isDoubled = written[index - 1] === "{" && written[index + braced.length] === "}";
-    const isSelection = !isDoubled && /^\{\s/.test(braced) && GRAPHQL.test(written);
+    const isInString = written.slice(0, index).split(/(?<!\\)"/).length % 2 === 0;
+    const followsField = /[\w)]\s*$/.test(written.slice(Math.max(0, index - 100), index));
+    const isSelection = followsField && !isInString && GRAPHQL.test(written);
     if (fieldOf(braced) !== null) {
       if (isDoubled) scope.warn(path, `sends the outer braces of {${braced}}; write ${braced}`);
     } else if (BRACED_NAME.test(braced) && !isSelection)
-      scope.doubt(path, ...aboutUnknownName(braced, isFilled));
+      scope.doubt(path, ...aboutUnknownName(braced));
   }
 }
 
 /** Returns the mistake, and the warning for an endpoint that sends the braces as they are. */
-function aboutUnknownName(braced: string, isFilled: boolean): [string, warning: string | null] {
+function aboutUnknownName(braced: string): [string, warning: string | null] {
   const [, word = "", rest] = BRACED_NAME.exec(braced) ?? [];
   const meant = nearest(word, PLACEHOLDERS);
   const hint =
@@ -199,7 +201,7 @@ function aboutUnknownName(braced: string, isFilled: boolean): [string, warning: 
         ? "write a path as {body.items.0}, with letters, digits, _, - and @ in keys"
         : `did you mean {${meant}}?`;
 
-  const isLikely = meant !== null || (isFilled && /^[a-z_]+$/.test(word));
+  const isLikely = meant !== null || /^[a-z_]+$/.test(word);
   const shown = is.excerpt(braced);
   return [
     `has the unknown placeholder ${shown}; ${hint}`,
@@ -225,7 +227,7 @@ function checkKey(key: string, path: readonly Key[], scope: Scope): void {
 /** YAML reads an unquoted {text} as a mapping whose only key has no value. */
 function checkUnquoted(braced: string, path: readonly Key[], scope: Scope): void {
   if (fieldOf(braced) !== null) scope.stop(path, `has an unquoted placeholder; write "${braced}"`);
-  else if (BRACED_NAME.test(braced)) scope.doubt(path, ...aboutUnknownName(braced, false));
+  else if (BRACED_NAME.test(braced)) scope.doubt(path, ...aboutUnknownName(braced));
 }
 
 export function jsonTemplate(

@@ -2,8 +2,9 @@
  * Postpones the overdue alerts of jobs after a gap, which is a time without any runner. The machine
  * was then probably asleep or off, so its jobs could not run either, and need time to catch up.
  *
- * A postponement is a retry for a later time, which every release understands. Only an alert that
- * is still as its job enqueued it is postponed. That happens once, so a missed job is reported.
+ * A postponement is a retry for a later time, which every release understands. It happens only once
+ * after the time for which the job has armed the alert, so a missed job is still reported. One
+ * before that time does not count, or a short nap in the evening would leave none for the night.
  */
 import { rawBody } from "../core/envelope.ts";
 import { parseOrText } from "../core/json.ts";
@@ -15,7 +16,8 @@ import type { Sql, Work } from "./sql.ts";
 /** An hourly job has had its next run within this time, and ten minutes to finish it. */
 const CATCH_UP_S = 70 * 60;
 
-const AS_ENQUEUED = `status = 'pending' AND reason_code = 'dispatch.pending.enqueued'`;
+const IS_UNTRIED = `status = 'pending'
+  AND (reason_code = 'dispatch.pending.enqueued' OR reason_summary = '${POSTPONED}')`;
 
 export interface PostponeOptions {
   /** The kinds of a library worker that have had a gap. Null means the messages of `outbox run`. */
@@ -34,7 +36,12 @@ interface Alert {
   readonly payload: string;
   readonly next_attempt_at: number;
   readonly expires_at: number | null;
+  /** When it was postponed; null if it has not been. */
+  readonly postponed_at: number | null;
 }
+
+/** From the body of an alert: the time for which it was armed, and its `--overdue` in seconds. */
+type AlertTimes = Partial<Record<"at" | "overdue_s", unknown>>;
 
 export function* alertsToPostpone(
   db: Sql,
@@ -55,26 +62,23 @@ export function* alertsToPostpone(
 
   // IS TRUE keeps the planner on the index of dedup keys, and so away from a large backlog.
   const alerts = yield* db.all<Alert>(
-    `SELECT seq, payload, next_attempt_at, expires_at
+    `SELECT seq, payload, next_attempt_at, expires_at,
+       CASE reason_summary WHEN '${POSTPONED}' THEN updated_at END AS postponed_at
      FROM ${db.by("dispatch_dedup", "dispatch_outbox o")}
      WHERE dedup_key BETWEEN '${JOB_KEY}0' AND '${JOB_KEY}g' AND dedup_released = 0
        AND ${isOverdueAlertSql("dedup_key")}
-       AND (${AS_ENQUEUED} AND next_attempt_at < CAST($latest AS float8)) IS TRUE
+       AND (${IS_UNTRIED} AND next_attempt_at < CAST($latest AS float8)) IS TRUE
        AND ${isOwn} AND NOT ${blocksReport} AND NOT ${hasCopy}`,
     { latest: now + CATCH_UP_S, kinds: handlerKinds ?? [] },
   );
 
-  return alerts.flatMap(({ seq, payload, next_attempt_at, expires_at }) => {
-    const dueAt = now + Math.min(CATCH_UP_S, periodOf(payload));
+  return alerts.flatMap(({ seq, payload, next_attempt_at, expires_at, postponed_at }) => {
+    const body: AlertTimes = Object(parseOrText(rawBody(payload) ?? ""));
+    const hasHadItsChance = postponed_at !== null && postponed_at >= (Number(body.at) || 0);
+    const dueAt = now + Math.min(CATCH_UP_S, Number(body.overdue_s) || Infinity);
     const wouldExpire = expires_at !== null && expires_at <= dueAt;
-    return dueAt > next_attempt_at && !wouldExpire ? { seq, dueAt } : [];
+    return dueAt > next_attempt_at && !hasHadItsChance && !wouldExpire ? { seq, dueAt } : [];
   });
-}
-
-/** Returns the `--overdue` of an alert, in seconds. */
-function periodOf(payload: string): number {
-  const { overdue_s }: { overdue_s?: unknown } = Object(parseOrText(rawBody(payload) ?? ""));
-  return Number(overdue_s) || Infinity;
 }
 
 /** Leaves out an alert that is locked, because its job is replacing it or a runner has it. */
@@ -86,7 +90,8 @@ export function* postponeAlerts(db: Sql, all: readonly Postponement[], actor: st
          reason_summary = '${POSTPONED}', next_attempt_at = CAST($due AS float8), first_due_at = NULL,
          updated_at = ${db.clock}, source = 'operator', actor = $actor, metadata = '{}'
        WHERE seq IN (SELECT seq FROM ${db.schema}.dispatch_outbox
-         WHERE seq = CAST($seq AS bigint) AND (${AS_ENQUEUED}) IS TRUE ${db.skipLocked})`,
+         WHERE seq = CAST($seq AS bigint) AND (${IS_UNTRIED} AND next_attempt_at < CAST($due AS float8)) IS TRUE
+         ${db.skipLocked})`,
       { seq, due: dueAt, actor },
     );
 }

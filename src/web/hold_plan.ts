@@ -7,7 +7,6 @@ import {
   earlierHoldText,
   keptHoldText,
   MOST_SPARED_NAMED,
-  notReplacedText,
   sparedHoldText,
 } from "../app/operator/hold_text.ts";
 import { hasScope, type PlannedHold, plannedHold, sparedHolds } from "../app/operator/holds.ts";
@@ -15,7 +14,7 @@ import { heldText } from "../app/operator/operation_text.ts";
 import type { HoldOperation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
 import { count } from "../core/format.ts";
-import { isHeldByApplication } from "../store/holds.ts";
+import { effectOfHold } from "../store/holds.ts";
 import type { Store } from "../store/store.ts";
 
 type NotedEffect = Effect & { readonly endNote?: string };
@@ -30,12 +29,14 @@ export async function withEarlierHolds(
   const spared = "scope" in operation ? await sparedHolds(store, operation) : [];
   if (spared.length === 0) return withShortening(effect, store, context);
 
-  const textOf = operation.verb === "hold" ? notReplacedText : sparedHoldText;
-  const named = spared.slice(0, MOST_SPARED_NAMED).map((hold) => textOf(hold, context.zone));
+  const named = spared
+    .slice(0, MOST_SPARED_NAMED)
+    .map((hold) => sparedHoldText(hold, context.zone));
   const more = spared.length - named.length;
   if (more > 0) named.push(`the library keeps ${count(more, "more hold")}`);
+  const { endNote, ...planned } = await withShortening(effect, store, context);
   // No command is shown for this source, because one with `--source` would not spare these holds.
-  return { ...effect, leavesOther: true, endNote: named.join("; ") };
+  return { ...planned, leavesOther: true, endNote: [...named, endNote ?? []].flat().join("; ") };
 }
 
 /**
@@ -54,7 +55,9 @@ async function withShortening(
     return hold.kept === true ? hold : null;
   };
 
-  const earlier = (await store.holds()).find((hold) => hasScope(hold, operation.scope));
+  const ofScope = (await store.holds()).filter((hold) => hasScope(hold, operation.scope));
+  const [earlier] =
+    effectOfHold(ofScope, { ...operation, actor }, await store.now()).replaced ?? [];
   const hasEnd = operation.forS !== null || operation.until !== undefined;
   if (earlier?.ends_at != null && !hasEnd)
     return { ...effect, endNote: `this removes the end of ${earlierHoldText(earlier, zone)}` };
@@ -74,14 +77,12 @@ async function withShortening(
 
 /** Returns false if a longer hold has been placed since the preview, and has stayed. */
 export function reportHold(
-  { scope, sparesApplication = false }: HoldOperation,
+  { scope }: HoldOperation,
   hold: PlannedHold,
   context: Context,
   say: (text: string) => void,
 ): boolean {
   say(heldText(scope, hold, context));
-  const isSpared = sparesApplication && isHeldByApplication(hold, context.clock.now());
-  if (hold.kept !== true || isSpared) return true;
-  say(keptHoldText(hold, context.zone));
-  return false;
+  if (hold.kept === true) say(keptHoldText(hold, context.zone));
+  return hold.kept !== true;
 }

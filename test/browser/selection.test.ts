@@ -46,6 +46,32 @@ describe.each([...ENGINES])("on %s", (engine) => {
   });
 });
 
+test("the page stays in place while all its rows are checked and being attempted", async () => {
+  await using shown = await backlog(`${PENDING}&to=ann`);
+  const { tab, home } = shown;
+  await toggle(tab, 1);
+  const top = () => tab.page.$eval(".actions", (actions) => actions.getBoundingClientRect().top);
+  const before = await top();
+
+  const end = await beginAttempts(home, 3);
+  await tab.shows("Delivering 1", ".statuses");
+  expect(await top()).toBe(before);
+  expect(await tab.text("main")).not.toContain("No messages match");
+  await end(1);
+});
+
+test("a link to the same filter in another order keeps the selection", async () => {
+  await using shown = await backlog(`${PENDING}&to=ann`);
+  const { tab } = shown;
+  await toggle(tab, 1);
+  const before = tab.page.url();
+  await tab.page.locator(".statuses [aria-current]").click();
+  await tab.page.waitForFunction((url) => location.href !== url, {}, before);
+  await tab.shows("Pending 1", ".statuses");
+  await tab.painted();
+  expect(await checked(tab)).toBe("1");
+});
+
 test("checked rows that have ended or are gone hide the filter's buttons", async () => {
   await using shown = await backlog(PENDING);
   const { tab, home } = shown;

@@ -24,8 +24,3 @@ export const MOST_SPARED_NAMED = 5;
 export function sparedHoldText(hold: Hold, zone: Zone): string {
   return `${scopeText(scopeOfHold(hold))} stay under ${earlierHoldText(hold, zone)}`;
 }
-
-/** Says that a new hold does not take the place of this one, which the library placed. */
-export function notReplacedText(hold: Hold, zone: Zone): string {
-  return `this neither replaces nor shortens ${earlierHoldText(hold, zone)}`;
-}

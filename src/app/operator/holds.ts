@@ -1,11 +1,11 @@
 /** Questions about holds and their scopes. */
 import { OutboxError } from "../../core/errors.ts";
 import {
+  effectOfHold,
   type HoldOptions,
   type HoldResult,
   isHeldByApplication,
   requestedEnd,
-  termsAfter,
 } from "../../store/holds.ts";
 import { destinationOf, type Resumed, type ResumeOptions } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
@@ -73,19 +73,20 @@ export async function plannedHold(
   options: HoldOptions,
 ): Promise<PlannedHold> {
   const now = await store.now();
-  const before = (await store.holds()).find((hold) => hasScope(hold, scope));
-  const terms = termsAfter(before ?? null, options, now);
-  if (before !== undefined && terms === null) return { ...before, kept: true };
+  const earlier = (await store.holds()).filter((hold) => hasScope(hold, scope));
+  const { longer, replaced } = effectOfHold(earlier, options, now);
+  if (longer !== undefined) return { ...longer, kept: true };
 
+  const before = replaced?.[0];
   return {
     id: before?.id ?? null,
     deliver_to: scope.deliverTo,
     kind: scope.kind,
     ordering_key: scope.orderingKey,
-    note: terms?.note ?? null,
+    note: options.note ?? before?.note ?? null,
     created_at: now,
     ends_at: requestedEnd(options, now),
-    actor: terms?.actor ?? options.actor,
+    actor: options.actor,
     moving_to: null,
   };
 }

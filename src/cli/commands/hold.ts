@@ -5,8 +5,8 @@
 import { defineCommand } from "citty";
 import type { Context } from "../../app/context.ts";
 import type { Source } from "../../app/database/databases.ts";
-import { keptHoldText, notReplacedText } from "../../app/operator/hold_text.ts";
-import { currentHolds, requireFuture, sparedHolds } from "../../app/operator/holds.ts";
+import { keptHoldText } from "../../app/operator/hold_text.ts";
+import { currentHolds, requireFuture } from "../../app/operator/holds.ts";
 import { missingScope, parseHoldDuration } from "../../app/operator/operation_input.ts";
 import { heldText } from "../../app/operator/operation_text.ts";
 import { apply } from "../../app/operator/operations.ts";
@@ -92,16 +92,12 @@ async function run(args: Args, io: Io): Promise<number> {
   const { sources, isComplete } = await inEachSource(context, async (store, place) => {
     const { source, isOther: sparesApplication } = place;
     await requireFuture(store, until, `--until ${args.text("until")}`);
-    const [spared] = await sparedHolds(store, { scope, sparesApplication });
     const hold = await apply(store, { ...operation, sparesApplication }, context);
     const where = place.hasOthers ? ` (source ${source.name})` : "";
     if (args.on("json")) io.out(jsonLine(withSourceName(hold, source)));
     else io.out(`${heldText(scope, hold, context)}${where}\n`);
 
-    if (spared !== undefined) {
-      const why = `In source ${source.name}, ${notReplacedText(spared, context.zone)}.`;
-      printNotes([{ why, fixes: [] }], io);
-    } else if (hold.kept === true) {
+    if (hold.kept === true) {
       const command = scopeCommand("hold", scope, alone(source.naming), { ...more, force: "" });
       const fixes = dryRun ? [] : [{ label: "Shorten it", command }];
       printNotes([{ why: keptHoldText(hold, context.zone), fixes }], io);

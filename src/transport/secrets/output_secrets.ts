@@ -35,7 +35,9 @@ export function withSecretsHidden(
   const known = knownValues(env, command).flatMap((value) => partsOf(value, cwd));
   const withoutKnownValues = redactor(known);
   const wholeTexts = streams.map((stream) => stream && withoutKnownValues(stream));
-  const texts = wholeTexts.map((text) => text && withoutCallArguments(withoutTraceArguments(text)));
+  const texts = wholeTexts.map(
+    (text) => text && withoutCallArguments(withoutTraceArguments(text), wholeTexts),
+  );
 
   // This runs for every attempt that prints something, and most of its streams are empty.
   const labelled = texts.map((text) => (text === "" ? [] : labelledSecrets(text)));

@@ -14,10 +14,15 @@
  */
 import { SHELL_COMMAND } from "./shell_traces.ts";
 
-const RULES = [commandsInSentences, commandsAfterSentences, commandsInFields, stackFrames];
+/** The frames in which Node and Bun make the error of a failed command. */
+const CHILD_PROCESS_FRAME = /\bat \S*(?:genericNodeError|checkExecSyncError|exithandler)\b/;
 
-export function withoutCallArguments(text: string): string {
-  return RULES.reduce((result, rule) => rule(result), text);
+/** @param related the texts that belong to the same failure, such as an error's stack */
+export function withoutCallArguments(text: string, related: readonly string[] = [text]): string {
+  const isFromNode = related.some((each) => CHILD_PROCESS_FRAME.test(each));
+  return stackFrames(
+    commandsInFields(commandsAfterSentences(commandsInSentences(text), isFromNode)),
+  );
 }
 
 /** Python's `subprocess`, and Symfony's `Process` in PHP. Neither escapes the command. */
@@ -70,13 +75,14 @@ const FAILED_COMMAND = new RegExp(
   "g",
 );
 
-function commandsAfterSentences(text: string): string {
+/** @param isFromNode whether a stack trace proves that a command follows, and not a reason */
+function commandsAfterSentences(text: string, isFromNode: boolean): string {
   return text.replace(FAILED_COMMAND, (whole, failure: string, rest: string, _, next: string) => {
     const command = rest.trimStart();
-    if (isReason(command)) return whole;
+    const script = command + furtherCommands(next);
+    if (!isFromNode && (PLAIN_WORDS.test(script) || isReason(command))) return whole;
 
     const space = rest.slice(0, rest.length - command.length);
-    const script = command + furtherCommands(next);
     return failure + space + firstWordOf(script) + (command + next).slice(script.length);
   });
 }
@@ -90,7 +96,9 @@ function furtherCommands(text: string): string {
 }
 
 /** A path, an assignment or an operator. */
-const SHELL_SYNTAX = /^\[?[\w.~-]*[/=]| (?:&&|\|\|?) /;
+const SHELL_SYNTAX = /^\[?[\w.~-]*[/=]| (?:&&|\|\|?|=) /;
+/** Lower-case words alone, as in `checksum mismatch`. Most passwords have other characters. */
+const PLAIN_WORDS = /^[a-z]+(?:[ /-][a-z]+)*\.?$/;
 const OPTION = / --?[a-z]/i;
 /** `tar: …`, `[Errno 28] …`, `HTTP 500` or `404 …` */
 const MESSAGE_START =
@@ -160,15 +168,17 @@ function stackFrames(text: string): string {
     );
 }
 
-/** A password is one of several arguments, whereas a string alone is mostly the name of a file. */
+/**
+ * A password is one of several arguments, or follows an option in a command line. Any other string
+ * alone is mostly the name of a file.
+ */
 function withoutLiterals(source: string): string {
   const start = source.indexOf("(") + 1;
   const callArguments = source.slice(start);
-  const hasLiteralAmongOthers = /["']/.test(callArguments) && callArguments.includes(",");
+  const hasSeveralParts = callArguments.includes(",") || OPTION.test(callArguments);
+  const mayHavePassword = /["']/.test(callArguments) && hasSeveralParts;
   const statesReason = /^[ |]*(?:assert|raise) /.test(source);
-  return start > 0 && hasLiteralAmongOthers && !statesReason
-    ? `${source.slice(0, start)}…)`
-    : source;
+  return start > 0 && mayHavePassword && !statesReason ? `${source.slice(0, start)}…)` : source;
 }
 
 /** The first item of a list or a tuple, up to the end of its first word. */

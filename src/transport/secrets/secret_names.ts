@@ -62,8 +62,8 @@ const NUMBER_OR_TIME = /^[\d.,:/+TZ-]+$/;
 const VARIABLE_NAME = /^[$:@]?[a-z]{1,15}(?:(?:[_.][a-z]|[A-Z])[a-z]{1,14})*$|^[A-Z][a-z]{1,14}$/;
 const EXPRESSION = /^[a-z_.]*[([{]/;
 const PATH = /^[.~]{0,2}\/|\.[a-z]{2,4}$/;
-/** Such as `order-12345`, `site-title` or `user:42:profile`. A passphrase has more hyphens. */
-const RECORD_ID = /^[a-z]{1,15}(?:[_.:/#](?:[a-z]{1,15}|\d+))*(?:[ -][a-z]{1,15}|-\d[\d-]*)?$/i;
+/** Such as `order-12345`, `backups2027` or `user:42:profile`. A passphrase has more hyphens. */
+const RECORD_ID = /^[a-z]{1,15}\d*(?:[_.:/#](?:[a-z]{1,15}|\d+))*(?:[ -][a-z]{1,15}|-\d[\d-]*)?$/i;
 
 /**
  * Whether the value of a bare `key` is a secret, which it is unless it has a harmless form.

@@ -11,7 +11,7 @@ const LINE = /[^\n]*/y;
  * number is no command.
  */
 const TRACE_START =
-  /^(?:[^+\n]{0,20}\d\d:\d\d:\d\d\S{0,20} )?\++(?: |\S{1,200}:\d+\)?[>:] )(?=\S)(?!\d+\s)/;
+  /^(?:[^+\n]{0,20}\d\d:\d\d:\d\d\S{0,20} )?\++(?: ?\S{1,200}:\d+\)?[>:] | \[?\d{1,6}[:\]] | )(?=\S)(?!\d+\s)/;
 /**
  * A trace also continues output that did not end its line. There, only a flag, an assignment
  * or a test tells it from a sentence with a plus. `g++` and `c++` are programs.

@@ -71,6 +71,31 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await cron(job, 0, NIGHT, DAY)).toBe("");
   });
 
+  rareTest("a nap before the alert's time does not use up its postponement either", async () => {
+    await using job = await monitored(engine, { overdueS: 70 * MINUTE });
+    await job.succeeds();
+    await cron(job, 0, 20 * MINUTE);
+    expect(await minutesLeft(job)).toBeWithin(69, 71);
+    expect(await cron(job, NIGHT)).toBe("");
+    expect(await cron(job, 2 * NIGHT)).toBe("is overdue");
+  });
+
+  rareTest.each(["before", "after"])(
+    "--grace covers a failure %s the runner's start",
+    async (when) => {
+      await using job = await monitored(engine, { overdueS: 2 * HOUR, graceS: 3 * HOUR });
+      await job.succeeds();
+      await cron(job, 0);
+      await job.pass(NIGHT);
+
+      if (when === "after") await cron(job, 0);
+      await job.fails();
+      await cron(job, 0, HOUR);
+      await job.succeeds();
+      expect(await job.received()).toBe("");
+    },
+  );
+
   rareTest("runs of cron at their usual interval are no gap", async () => {
     await using job = await monitored(engine, { overdueS: 5 * HOUR });
     await job.succeeds();

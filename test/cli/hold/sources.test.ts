@@ -40,19 +40,39 @@ describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
   });
 
   rareTest.each([
-    ["has the same end", {}, "", null],
-    ["ends sooner", { for: "1h" }, "", null],
-    ["lasts longer", {}, " --for 1h --force", null],
-  ] as const)("a hold does not take over one of the library that %s", async (_, own, more, end) => {
+    ["has the same end", {}, ""],
+    ["ends sooner", { for: "1h" }, ""],
+    ["lasts longer", {}, " --for 1h --force"],
+  ] as const)("hold and resume leave a hold of the library that %s", async (_, own, more) => {
     await using place = await twoSources(engine);
     const { home } = place;
     await place.holdByLibrary("shop", { ...own, note: "unpaid" });
-    expect(await home.runLine(`hold --to me --note lunch${more}`)).toContain("hold by library");
+    const before = await place.holdsIn("shop");
+    await home.runLine(`hold --to me --note lunch${more}`);
+    expect(await place.holdsIn("shop")).toMatchObject([{ note: "unpaid" }, { note: "lunch" }]);
+
     await home.runLine("resume --to me");
-    expect(await place.holdsIn("default")).toEqual([]);
-    expect(await place.holdsIn("shop")).toMatchObject([
-      { actor: "library", note: "unpaid", ends_at: end },
-    ]);
+    expect([await place.holdsIn("default"), await place.holdsIn("shop")]).toEqual([[], before]);
+  });
+
+  rareTest("resume leaves a hold that the library placed during a longer one", async () => {
+    await using place = await twoSources(engine);
+    const { home } = place;
+    await home.runLine("hold --to me");
+    await place.holdByLibrary("shop", { for: "1h" });
+    await place.holdByLibrary("shop", { for: "2h", note: "stocktaking" });
+    expect(await place.holdsIn("shop")).toMatchObject([{ ends_at: null }, { actor: "library" }]);
+
+    expect(await home.runLine("resume --to me")).toContain("hold by library (stocktaking)");
+    expect(await home.drain()).toMatchObject({ attempted: 1 });
+  });
+
+  rareTest("with --source, a hold takes the place of both", async () => {
+    await using place = await twoSources(engine);
+    await place.holdByLibrary("shop");
+    await place.home.runLine("hold --to me");
+    await place.home.runLine("hold --to me --source shop --for 1h --force");
+    expect(await place.holdsIn("shop")).toMatchObject([{ ends_at: expect.any(Number) }]);
   });
 
   rareTest("--json names each source, and --dry-run changes none", async () => {

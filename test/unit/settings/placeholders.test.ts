@@ -103,6 +103,23 @@ test("a GraphQL selection with spaces needs no text beside it, and gets no warni
   expect(advice(read, read.lineOf)).toEqual([]);
 });
 
+test.each([
+  "mutation{refresh{ok}}",
+  "# nightly\nmutation { refresh { ok } }",
+  "{ refresh { ok } }",
+])("the selections of %j are no placeholders", (query) =>
+  expect(httpMistakes(`${URL}, body: { query: ${JSON.stringify(query)} }`)).toEqual([]),
+);
+
+test("an unknown word that is sent beside a field gets a warning", () => {
+  const read = careful(
+    `dispatch: { http: { ${URL}, body: { a: "Alert: {message}", b: "{body.x}" } } }`,
+  );
+  expect(advice(read, read.lineOf)).toMatchObject([
+    { message: expect.stringContaining("sends {message} literally") },
+  ]);
+});
+
 test("a null that is written out is no unquoted placeholder", () => {
   const http = `${URL}, body: { a: { title: null }, b: { owner: ~ }, c: [null] }`;
   const [endpoint] = endpointsOf(careful(`dispatch: { http: { ${http} } }`).settings);

@@ -42,7 +42,7 @@ export function MessagesView({
       {(list) => (
         <>
           <h1 class="spoken">Messages</h1>
-          {list.rows.length > 0 && <Skip toRows />}
+          {list.rows.length + selection.rows.length > 0 && <Skip toRows />}
           <StatusTabs filter={filter} counts={list.counts} />
           <Filters filter={filter} list={list} />
           <Problems of={[...list.troubles, ...list.blockers]} />
@@ -57,9 +57,7 @@ export function MessagesView({
             isLastOfSeveral={after !== null && list.next === null}
             onNewer={showNewer}
           />
-          {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
-            <NoMatch filter={filter} />
-          )}
+          {matchesNothing(list) && selection.rows.length === 0 && <NoMatch filter={filter} />}
           {isSearch(filter) && list.next !== null && (
             <p class="no-match soft">Older messages have not been searched yet.</p>
           )}
@@ -80,6 +78,10 @@ export function MessagesView({
       )}
     </View>
   );
+}
+
+function matchesNothing({ total, troubles }: CheckedList): boolean {
+  return total.count === 0 && !total.isMore && troubles.length === 0;
 }
 
 interface ResultsProps {

@@ -31,8 +31,10 @@ const checked = { filter: "", rows: new Map<string, ListRow>() };
 
 export function useRowSelection(filter: FilterParameters, list: CheckedList | null): RowSelection {
   const [, setChanges] = useState(0);
-  if (checked.filter !== queryOf(filter)) checked.rows.clear();
-  checked.filter = queryOf(filter);
+  // Links write the same filter in different orders.
+  const query = queryOf(filter).split("&").toSorted().join("&");
+  if (checked.filter !== query) checked.rows.clear();
+  checked.filter = query;
 
   for (const row of list === null ? [] : [...list.rows, ...list.unlisted.values()])
     if (row !== null && checked.rows.has(row.ref)) checked.rows.set(row.ref, row);

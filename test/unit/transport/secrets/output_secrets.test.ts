@@ -278,6 +278,7 @@ test.each(
     "key = /etc/ssl/private/site-2027.pem",
     "NoSuchKey: Bucket=backups Key=db/2027-01-08/dump-v2.sql.gz",
     "cache miss key=user:42:profile",
+    "msg=upload key=backups2027\nbucket backups2027 not found",
     "no row with key=2027-01-08T03:00:00Z",
     "failed (key=1234567,table=orders)",
     "LINE 1: SELECT * FROM settings WHERE key = 'site-title';",

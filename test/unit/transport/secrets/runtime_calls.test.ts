@@ -89,6 +89,15 @@ test.each(
 
     // Node and Ruby
     ["Command failed: login me s3cr3t", "Command failed: login …"],
+    [
+      "Command failed: sqlite3 a.db update u set pw = 's3cr3t' where pw is null",
+      "Command failed: sqlite3 …",
+    ],
+    [
+      "Error: Command failed: db create user if not exists bob s3cr3t\n    at genericNodeError (node:internal/errors:1:1)",
+      "Error: Command failed: db …\n    at genericNodeError (node:internal/errors:1:1)",
+    ],
+    [`${FRAME}\n    sh("zip -P s3cr3t a.zip")\nOSError`, `${FRAME}\n    sh(…)\nOSError`],
     ["Command failed: Rscript job.R s3cr3t", "Command failed: Rscript …"],
     ["Command failed: ./job.sh failed s3cr3t", "Command failed: ./job.sh …"],
     ["Command failed: echo failed | zip -P s3cr3t", "Command failed: echo …"],
@@ -147,6 +156,10 @@ test.each(
     "Command failed: exit status 1",
     "Command failed: quota reached",
     "Command failed: HTTP 500",
+    "Command failed: checksum mismatch",
+    "Command failed: input/output error",
+    "Command failed: read-only file system",
+    "Command failed with exit code 1: bucket photos already exists",
     "Command failed: tar: a.txt: Datei fehlt",
     "Command failed: [Errno 28] No space left on device",
     "Command failed with error 18 (AuthenticationFailed): 'Authentication failed.' on server db",

@@ -15,6 +15,8 @@ test.each(
     "+ [ 503 = 200 ]",
 
     // bash
+    "+ backup.sh:12: '[' -s dump.sql ']'",
+    "+ 12: '[' -s dump.sql ']'",
     "+ '[' '!' -e 'my dump.sql' ']'",
     "+ '[' -s '' ']'",
     "+ '[' -s ']'",

@@ -112,7 +112,13 @@ const REASON_WORD = new RegExp(
 function isReason(text: string): boolean {
   if (SHELL_SYNTAX.test(text)) return false;
   const [beforeOptions = ""] = text.split(OPTION, 1);
-  return MESSAGE_START.test(beforeOptions) || REASON_WORD.test(beforeOptions);
+  if (MESSAGE_START.test(beforeOptions)) return true;
+  // SQL has the words of a reason too, as in `create user if not exists`.
+  return REASON_WORD.test(beforeOptions) && !text.split(" ").some(resemblesPassword);
+}
+
+function resemblesPassword(word: string): boolean {
+  return word.length >= 8 && [/[a-z]/, /[A-Z]/, /\d/].every((sort) => sort.test(word));
 }
 
 /** A string as Python, Node or JSON prints it. Node splits a long one at its line feeds. */

@@ -98,6 +98,7 @@ test.each(
       "Error: Command failed: db …\n    at genericNodeError (node:internal/errors:1:1)",
     ],
     [`${FRAME}\n    sh("zip -P s3cr3t a.zip")\nOSError`, `${FRAME}\n    sh(…)\nOSError`],
+    ["Command failed: db create user if not exists a by 'Sup3rS3cret'", "Command failed: db …"],
     ["Command failed: Rscript job.R s3cr3t", "Command failed: Rscript …"],
     ["Command failed: ./job.sh failed s3cr3t", "Command failed: ./job.sh …"],
     ["Command failed: echo failed | zip -P s3cr3t", "Command failed: echo …"],

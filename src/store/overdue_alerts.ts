@@ -9,8 +9,10 @@
 import { rawBody } from "../core/envelope.ts";
 import { parseOrText } from "../core/json.ts";
 import { FALLBACK_OF, JOB_KEY, POSTPONED } from "../core/stored_text.ts";
+import { followsGap } from "../diagnostics/gaps.ts";
 import { isForHandlerSql } from "./handler_kinds.ts";
 import { isOverdueAlertSql } from "./is_overdue_alert.ts";
+import { runners, runnersFor } from "./runners.ts";
 import type { Sql, Work } from "./sql.ts";
 
 /** An hourly job has had its next run within this time, and ten minutes to finish it. */
@@ -20,7 +22,7 @@ const IS_UNTRIED = `status = 'pending'
   AND (reason_code = 'dispatch.pending.enqueued' OR reason_summary = '${POSTPONED}')`;
 
 export interface PostponeOptions {
-  /** The kinds of a library worker that have had a gap. Null means the messages of `outbox run`. */
+  /** The kinds of a library worker. Null means the messages of `outbox run`. */
   readonly handlerKinds: readonly string[] | null;
   readonly actor: string;
 }
@@ -43,11 +45,17 @@ interface Alert {
 /** From the body of an alert: the time for which it was armed, and its `--overdue` in seconds. */
 type AlertTimes = Partial<Record<"at" | "overdue_s", unknown>>;
 
+/** Returns none unless there has been a gap. */
 export function* alertsToPostpone(
   db: Sql,
   handlerKinds: PostponeOptions["handlerKinds"],
 ): Work<readonly Postponement[]> {
+  const known = yield* runners(db);
   const now = yield* db.now();
+  const hadGap = (kind: string | null): boolean => followsGap(runnersFor(kind, known), now);
+  const kinds = handlerKinds?.filter(hadGap) ?? [];
+  if (handlerKinds === null ? !hadGap(null) : kinds.length === 0) return [];
+
   const isForHandler = isForHandlerSql(db.schema, "o");
   const isOwn =
     handlerKinds === null
@@ -69,7 +77,7 @@ export function* alertsToPostpone(
        AND ${isOverdueAlertSql("dedup_key")}
        AND (${IS_UNTRIED} AND next_attempt_at < CAST($latest AS float8)) IS TRUE
        AND ${isOwn} AND NOT ${blocksReport} AND NOT ${hasCopy}`,
-    { latest: now + CATCH_UP_S, kinds: handlerKinds ?? [] },
+    { latest: now + CATCH_UP_S, kinds },
   );
 
   return alerts.flatMap(({ seq, payload, next_attempt_at, expires_at, postponed_at }) => {

@@ -99,7 +99,8 @@ const anyMessage = fc
   .map(([fields, key, not_before, expires_at]) => ({
     ...fields,
     ...key,
-    not_before,
+    // The library refuses the numbers between these.
+    not_before: (not_before ?? 0) > 1 && (not_before ?? 0) < YEAR_2000 ? 1 : not_before,
     expires_at: (expires_at ?? 0) > Math.max(not_before ?? 0, YEAR_2000) ? expires_at : undefined,
     // A key that conflicts would refuse a whole batch, but only one of the single calls.
     ...(key && {

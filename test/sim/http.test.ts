@@ -42,6 +42,7 @@ function endpoint(to: string): [string, HttpEndpoint] {
       permanentStatuses: [410],
       successStatuses: [],
       allowPrivate: false,
+      mistakes: [],
       warnings: [],
     },
   ];

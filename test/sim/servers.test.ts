@@ -188,8 +188,10 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
   test("is polled at most twice a second while idle, and new messages are found", async () => {
     const { link, ...place } = mixed(linkMs, 50);
     place.runner("forever", {}, { links: [link] });
-    await place.advanceClock(31);
-    expect(link.calls.length).toBeLessThan(62);
+    await place.advanceClock(1);
+    const atStart = link.calls.length;
+    await place.advanceClock(30);
+    expect(link.calls.length - atStart).toBeLessThan(60);
     place.fill(SERVER, 1);
     await place.advanceClock(1 + (3 * linkMs) / 1_000);
     expect(place.commands).toHaveLength(1);

@@ -5,12 +5,10 @@
  */
 import { ageS, type Moment, momentOf } from "../../core/clock.ts";
 import { CRON_TICK_S } from "../../diagnostics/deliverer.ts";
-import { followsGap } from "../../diagnostics/gaps.ts";
-import { runnersFor } from "../../store/runners.ts";
 import type { Store } from "../../store/store.ts";
 import type { SourceDeps } from "../deps.ts";
 import type { Plan } from "../plan.ts";
-import type { Stage, Task, TaskContext, TaskProgress } from "./maintenance.ts";
+import type { Stage, Task, TaskProgress } from "./maintenance.ts";
 
 const RETRY_MS = 2_000;
 
@@ -52,14 +50,9 @@ export class Gaps implements Task {
     this.restsUntilMs = this.deps.clock.monotonicMs() + RETRY_MS;
   }
 
-  async run(store: Store, plan: Plan, { dueBy }: TaskContext): Promise<TaskProgress> {
-    const runners = await store.runners();
-    const now = dueBy ?? (await store.now());
-    const hadGap = (kind: string | null): boolean => followsGap(runnersFor(kind, runners), now);
-
-    const handlerKinds = plan.runsHandlers === true ? [...plan.routes.keys()].filter(hadGap) : null;
-    if (handlerKinds === null ? hadGap(null) : handlerKinds.length > 0)
-      await store.postponeAlerts({ handlerKinds, actor: this.deps.holder });
+  async run(store: Store, plan: Plan): Promise<TaskProgress> {
+    const handlerKinds = plan.runsHandlers === true ? [...plan.routes.keys()] : null;
+    await store.postponeAlerts({ handlerKinds, actor: this.deps.holder });
 
     this.wasAway = false;
     this.passed = momentOf(this.deps.clock);

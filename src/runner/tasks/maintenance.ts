@@ -137,7 +137,10 @@ export class Maintenance {
 
     // Task failures are reported only after the claim. If the claim fails too, the user sees one
     // database outage instead of a failure for each task.
-    if (stage !== "before claim" && this.fixed.size > 0) await this.flush();
+    // A runner that is leaving has claims to give back first, unless it has a failure to report.
+    const isWorthFlushing =
+      this.fixed.size > 0 && (!this.source.claimsNoMore || this.failures.size > 0);
+    if (stage !== "before claim" && isWorthFlushing) await this.flush();
     return hasMore;
   }
 

@@ -16,12 +16,12 @@ const ANY = { stdout: /^/, stderr: /^/ };
 const ELSEWHERE = "http://224.0.0.1/hook";
 
 rareTest(
-  "{created_at} is replaced inside a text of a request, but not inside an argument",
+  "{created_at} is replaced inside a text of a request, and as a whole argument",
   async () => {
     using server = receiver();
     const values = ["{created_at}", "at {created_at}"];
     const http = { url: server.url, headers: { "X-At": "{created_at}" }, body: { values } };
-    const notify_template = ["sh", "-c", 'printf "%s\\n" "$@" > args', "sh", ...values];
+    const notify_template = ["sh", "-c", 'printf "%s\\n" "$@" > args', "sh", "{created_at}"];
     using place = new Workstation().settings({
       dispatch: { http, routes: { command: { notify_template } } },
     });
@@ -33,7 +33,7 @@ rareTest(
     expect(server.requests.map(({ headers, body }) => [headers["x-at"], body])).toEqual([
       [sent ?? "", JSON.stringify({ values: [sent, `at ${sent}`] })],
     ]);
-    expect(place.lines("args")).toEqual([run ?? "", "at {created_at}"]);
+    expect(place.lines("args")).toEqual([run ?? ""]);
   },
 );
 

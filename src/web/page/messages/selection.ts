@@ -81,7 +81,7 @@ export function withChecked(listed: readonly ListRow[], selection: RowSelection)
 
 /** Within a source, the list goes by number, because a batch has one time for all its messages. */
 function isOlder(row: ListRow, than: ListRow): boolean {
-  const sourceOf = ({ ref }: ListRow): string => ref.replace(/\d+$/, "");
+  const sourceOf = ({ ref }: ListRow): string => ref.slice(0, ref.lastIndexOf(":") + 1);
   if (sourceOf(row) !== sourceOf(than)) return row.createdAt < than.createdAt;
   return row.ref.localeCompare(than.ref, "en", { numeric: true }) < 0;
 }

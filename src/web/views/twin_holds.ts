@@ -1,7 +1,7 @@
 /**
  * Without a filter by source, Hold places the same hold in every source. This module makes End hold
  * end all these twins. If the holds of a scope differ, each keeps its own button, because one of
- * them may have another reason. So do the library's holds, which end only in a selected source.
+ * them may have another reason. The library's holds are no twins, and end only in a selected source.
  */
 import type { Source } from "../../app/database/databases.ts";
 import { currentHolds, hasScope } from "../../app/operator/holds.ts";
@@ -10,11 +10,15 @@ import type { Hold } from "../../store/view.ts";
 import type { Overview, ShownFix, ShownProblem } from "../shapes.ts";
 import type { Reader } from "./reader.ts";
 
+interface SourceHold extends Hold {
+  readonly source: string;
+}
+
 export class TwinHolds {
   private readonly reader: Reader;
   private readonly sources: readonly Source[];
   /** Read only once a view has a fix that ends a hold in one of several sources. */
-  private holds: Promise<readonly Hold[]> | undefined;
+  private holds: Promise<readonly SourceHold[]> | undefined;
 
   constructor(reader: Reader, sources: readonly Source[]) {
     this.reader = reader;
@@ -30,13 +34,18 @@ export class TwinHolds {
 
     const { to: deliverTo = null, kind = null, "ordering-key": orderingKey = null } = terms;
     const all = await (this.holds ??= this.readHolds());
-    const ended = all.filter((hold) => hasScope(hold, { deliverTo, kind, orderingKey }));
+    const now = this.reader.context.clock.now();
+    const isSpared = (hold: SourceHold): boolean =>
+      isHeldByApplication(hold, now) && hold.source !== this.sources[0]?.name;
+    const ended = all.filter(
+      (hold) => hasScope(hold, { deliverTo, kind, orderingKey }) && !isSpared(hold),
+    );
+
     const variants = new Set(
       ended.map(({ actor, note, ends_at }) => JSON.stringify([actor, note, ends_at === null])),
     );
-    const now = this.reader.context.clock.now();
-    const areOperators = !ended.some((hold) => isHeldByApplication(hold, now));
-    return ended.length > 1 && variants.size === 1 && areOperators ? { ...fix, terms } : fix;
+    const areTwins = ended.length > 1 && variants.size === 1;
+    return areTwins && ended.some((hold) => hold.source === source) ? { ...fix, terms } : fix;
   }
 
   inFixes(fixes: readonly ShownFix[]): Promise<ShownFix[]> {
@@ -66,8 +75,10 @@ export class TwinHolds {
     };
   }
 
-  private async readHolds(): Promise<readonly Hold[]> {
-    const { answers } = await this.reader.readAll(this.sources, ({ store }) => currentHolds(store));
+  private async readHolds(): Promise<readonly SourceHold[]> {
+    const { answers } = await this.reader.readAll(this.sources, async ({ store, name }) =>
+      (await currentHolds(store)).map((hold) => ({ ...hold, source: name })),
+    );
     return answers.flat().filter(({ moving_to }) => moving_to === null);
   }
 }

@@ -1,7 +1,8 @@
 /**
  * Without a filter by source, Hold places the same hold in every source. This module makes End hold
  * end all these twins. If the holds of a scope differ, each keeps its own button, because one of
- * them may have another reason. The library's holds are no twins, and end only in a selected source.
+ * them may have another reason. The library's holds are no twins, and end only in a selected
+ * source.
  */
 import type { Source } from "../../app/database/databases.ts";
 import { currentHolds, hasScope } from "../../app/operator/holds.ts";

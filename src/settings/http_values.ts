@@ -169,6 +169,15 @@ export function valueOf(written: Written, path: readonly Key[], scope: Scope): V
 /** The start of a GraphQL document. Outside its strings, braces select fields of the response. */
 const GRAPHQL = /^\s*(?:#.*\n\s*)*(?:(?:mutation|query)(?:\s+\w+)?|\{\s*\w+)\s*[({]/;
 
+/** @param index where the opening brace is */
+function isGraphqlSelection(written: string, index: number): boolean {
+  if (!GRAPHQL.test(written)) return false;
+  const before = written.slice(0, index).trimEnd();
+  const isInString = before.split(/(?<!\\)"/).length % 2 === 0;
+  const followsField = /[\w)]/.test(before.slice(-1));
+  return followsField && !isInString;
+}
+
 /**
  * Checks the braces of a value that is not one known placeholder.
  * @param isFilled whether the placeholders in the text are replaced
@@ -180,12 +189,9 @@ function checkBraces(written: string, isFilled: boolean, path: readonly Key[], s
 
   for (const { 0: braced, index } of bracesIn(written)) {
     const isDoubled = written[index - 1] === "{" && written[index + braced.length] === "}";
-    const isInString = written.slice(0, index).split(/(?<!\\)"/).length % 2 === 0;
-    const followsField = /[\w)]\s*$/.test(written.slice(Math.max(0, index - 100), index));
-    const isSelection = followsField && !isInString && GRAPHQL.test(written);
     if (fieldOf(braced) !== null) {
       if (isDoubled) scope.warn(path, `sends the outer braces of {${braced}}; write ${braced}`);
-    } else if (BRACED_NAME.test(braced) && !isSelection)
+    } else if (BRACED_NAME.test(braced) && !isGraphqlSelection(written, index))
       scope.doubt(path, ...aboutUnknownName(braced));
   }
 }

@@ -56,6 +56,22 @@ export function* alertsToPostpone(
   const kinds = handlerKinds?.filter(hadGap) ?? [];
   if (handlerKinds === null ? !hadGap(null) : kinds.length === 0) return [];
 
+  const alerts = yield* untriedAlerts(db, handlerKinds && kinds, now + CATCH_UP_S);
+  return alerts.flatMap(({ seq, payload, next_attempt_at, expires_at, postponed_at }) => {
+    const body: AlertTimes = Object(parseOrText(rawBody(payload) ?? ""));
+    const hasHadItsChance = postponed_at !== null && postponed_at >= (Number(body.at) || 0);
+    const dueAt = now + Math.min(CATCH_UP_S, Number(body.overdue_s) || Infinity);
+    const wouldExpire = expires_at !== null && expires_at <= dueAt;
+    return dueAt > next_attempt_at && !hasHadItsChance && !wouldExpire ? { seq, dueAt } : [];
+  });
+}
+
+/** Returns the alerts that are due before `latest`, unless something else depends on their time. */
+function untriedAlerts(
+  db: Sql,
+  handlerKinds: PostponeOptions["handlerKinds"],
+  latest: number,
+): Work<Alert[]> {
   const isForHandler = isForHandlerSql(db.schema, "o");
   const isOwn =
     handlerKinds === null
@@ -65,11 +81,12 @@ export function* alertsToPostpone(
   const blocksReport = `EXISTS (SELECT 1 FROM ${db.by("dispatch_line", "dispatch_outbox later")}
     WHERE later.ordering_key = o.ordering_key AND later.seq > o.seq
       AND later.status IN ('pending', 'delivering'))`;
+  // Somebody has been told of such an alert, so the job's next success must report a recovery.
   const hasCopy = `EXISTS (SELECT 1 FROM ${db.schema}.dispatch_outbox copy
     WHERE copy.dedup_key = '${FALLBACK_OF}' || o.id)`;
 
   // IS TRUE keeps the planner on the index of dedup keys, and so away from a large backlog.
-  const alerts = yield* db.all<Alert>(
+  return db.all<Alert>(
     `SELECT seq, payload, next_attempt_at, expires_at,
        CASE reason_summary WHEN '${POSTPONED}' THEN updated_at END AS postponed_at
      FROM ${db.by("dispatch_dedup", "dispatch_outbox o")}
@@ -77,16 +94,8 @@ export function* alertsToPostpone(
        AND ${isOverdueAlertSql("dedup_key")}
        AND (${IS_UNTRIED} AND next_attempt_at < CAST($latest AS float8)) IS TRUE
        AND ${isOwn} AND NOT ${blocksReport} AND NOT ${hasCopy}`,
-    { latest: now + CATCH_UP_S, kinds },
+    { latest, kinds: handlerKinds ?? [] },
   );
-
-  return alerts.flatMap(({ seq, payload, next_attempt_at, expires_at, postponed_at }) => {
-    const body: AlertTimes = Object(parseOrText(rawBody(payload) ?? ""));
-    const hasHadItsChance = postponed_at !== null && postponed_at >= (Number(body.at) || 0);
-    const dueAt = now + Math.min(CATCH_UP_S, Number(body.overdue_s) || Infinity);
-    const wouldExpire = expires_at !== null && expires_at <= dueAt;
-    return dueAt > next_attempt_at && !hasHadItsChance && !wouldExpire ? { seq, dueAt } : [];
-  });
 }
 
 /** Leaves out an alert that is locked, because its job is replacing it or a runner has it. */
@@ -98,7 +107,8 @@ export function* postponeAlerts(db: Sql, all: readonly Postponement[], actor: st
          reason_summary = '${POSTPONED}', next_attempt_at = CAST($due AS float8), first_due_at = NULL,
          updated_at = ${db.clock}, source = 'operator', actor = $actor, metadata = '{}'
        WHERE seq IN (SELECT seq FROM ${db.schema}.dispatch_outbox
-         WHERE seq = CAST($seq AS bigint) AND (${IS_UNTRIED} AND next_attempt_at < CAST($due AS float8)) IS TRUE
+         WHERE seq = CAST($seq AS bigint)
+           AND (${IS_UNTRIED} AND next_attempt_at < CAST($due AS float8)) IS TRUE
          ${db.skipLocked})`,
       { seq, due: dueAt, actor },
     );

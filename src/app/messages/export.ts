@@ -6,6 +6,7 @@ import { PENDING_FILTERS } from "../../core/filters.ts";
 import { jsonText } from "../../core/format.ts";
 import { compactJson, parseOrText } from "../../core/json.ts";
 import { shortReason } from "../../core/lifecycle.ts";
+import { alertStateOf } from "../../core/overdue_alert.ts";
 import type { EnqueueRequest } from "../../core/request.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
 import { isWithdrawn } from "../../store/operations.ts";
@@ -141,7 +142,10 @@ function skipReasonOf(
   if (row.status === "delivering" && original.replaced_by !== null) return "withdrawn";
 
   const reason = shortReason(row.reason_code);
-  if (isWithdrawn(reason)) return asked.has(reason) ? null : "withdrawn";
+  if (isWithdrawn(reason) && !asked.has(reason)) return "withdrawn";
+  // Its copy would be due at once, and say that a healthy job is overdue.
+  if (alertStateOf(row, now) === "disarmed") return "superseded";
+  if (isWithdrawn(reason)) return null;
   return superseded.has(row.seq) ? "superseded" : null;
 }
 

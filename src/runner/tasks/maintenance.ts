@@ -135,12 +135,12 @@ export class Maintenance {
       hasMore ||= ran;
     }
 
+    // A runner that is leaving has claims to give back, so it spends time only on a failure.
+    const isInHurry = this.source.claimsNoMore && this.failures.size === 0;
+
     // Task failures are reported only after the claim. If the claim fails too, the user sees one
     // database outage instead of a failure for each task.
-    // A runner that is leaving has claims to give back first, unless it has a failure to report.
-    const isWorthFlushing =
-      this.fixed.size > 0 && (!this.source.claimsNoMore || this.failures.size > 0);
-    if (stage !== "before claim" && isWorthFlushing) await this.flush();
+    if (stage !== "before claim" && this.fixed.size > 0 && !isInHurry) await this.flush();
     return hasMore;
   }
 

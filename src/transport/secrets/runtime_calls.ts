@@ -20,9 +20,8 @@ const CHILD_PROCESS_FRAME = /\bat \S*(?:genericNodeError|checkExecSyncError|exit
 /** @param related the texts that belong to the same failure, such as an error's stack */
 export function withoutCallArguments(text: string, related: readonly string[] = [text]): string {
   const isFromNode = related.some((each) => CHILD_PROCESS_FRAME.test(each));
-  return stackFrames(
-    commandsInFields(commandsAfterSentences(commandsInSentences(text), isFromNode)),
-  );
+  const withoutSentences = commandsAfterSentences(commandsInSentences(text), isFromNode);
+  return stackFrames(commandsInFields(withoutSentences));
 }
 
 /** Python's `subprocess`, and Symfony's `Process` in PHP. Neither escapes the command. */

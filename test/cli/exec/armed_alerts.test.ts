@@ -43,18 +43,25 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.home.runLine("ls --json")).toBe(before);
   });
 
-  rareTest("a retry by filter sends no alert that was cancelled or replaced", async () => {
-    await using job = await armedJob();
-    await job.pass(DAY);
-    await job.succeeds();
-    await job.home.runLine("cancel 2");
+  rareTest(
+    "a retry or export by filter sends no alert that was cancelled or replaced",
+    async () => {
+      await using job = await armedJob();
+      await job.pass(DAY);
+      await job.succeeds();
+      await job.home.runLine("cancel 2");
 
-    const line = "retry --status cancelled --status replaced --force";
-    expect(await job.json(line)).toMatchObject({ changed: 0, skipped: 2 });
-    expect(await job.received()).toBe("");
-    expect(await job.json("retry 2")).toMatchObject({ changed: 1 });
-    expect(await job.json("purge --all")).toEqual(expect.not.objectContaining({ skipped: 1 }));
-  });
+      const line = "retry --status cancelled --status replaced --force";
+      expect(await job.json(line)).toMatchObject({ changed: 0, skipped: 2 });
+      expect(await job.received()).toBe("");
+      expect(await job.home.runLine("ls --export --status cancelled --status replaced")).toBe(
+        "outbox: skipped 2 superseded messages; to export one, give its ID",
+      );
+      expect(await job.home.runLine("ls --export 2")).toContain("is overdue");
+      expect(await job.json("retry 2")).toMatchObject({ changed: 1 });
+      expect(await job.json("purge --all")).toEqual(expect.not.objectContaining({ skipped: 1 }));
+    },
+  );
 
   rareTest.each(["cancel 1", "purge 1", "jobs forget job"])("%s reaches it", async (line) => {
     await using job = await armedJob();

@@ -101,7 +101,10 @@ export function sweep(
     written.rows >= AT_ONCE.rows ||
     written.bytes >= AT_ONCE.bytes ||
     (written.rows > 0 && options.isLate());
-  const take = (row: Old): void => {
+
+  const { only } = options;
+  for (const row of only === undefined ? oldMessages(db, options) : named(db, only, options)) {
+    if (isFull()) break;
     if (row.is_in_window === 1) keepForWindow(db, row.seq);
     else {
       removeDispatch(db, row);
@@ -109,18 +112,6 @@ export function sweep(
     }
     written.rows += 1;
     written.bytes += row.bytes;
-  };
-
-  const { only } = options;
-  for (const row of only === undefined ? [] : named(db, only, options)) if (!isFull()) take(row);
-  for (const [ending, window] of only === undefined ? KEPT : []) {
-    const keptS = options.windows[window];
-    if (keptS === 0) continue;
-    while (!isFull()) {
-      const row = nextOld(db, ending, keptS, options.now);
-      if (row === null) break;
-      take(row);
-    }
   }
 
   const before = options.progress ?? { auditId: null, kept: 0 };
@@ -178,24 +169,33 @@ function named(db: Handle, seqs: readonly number[], { windows, now }: SweepOptio
 }
 
 /**
- * Returns a message of this ending whose retention period is over: one that was kept for a dedup
- * window that has now ended, or else the oldest that no sweep has kept. A SELECT looks for it
- * first, because a DELETE that finds nothing costs as much as one that deletes.
- * @param ending a status, or the reason of an expired message
+ * Yields the messages whose retention period is over. The caller must delete or keep each one
+ * before it takes the next. For each ending, those that were kept for a dedup window come first,
+ * and then the oldest. A SELECT looks for them, because a DELETE that finds nothing costs as much
+ * as one that deletes.
  */
-function nextOld(db: Handle, ending: Status | Reason, keptS: number, now: number): Old | null {
-  const first = (kept: string): Old | null =>
-    statement<Old>(
-      db,
-      `SELECT seq, id, status, ${payloadBytes(db)} AS bytes, ${IS_IN_WINDOW} AS is_in_window
+function* oldMessages(db: Handle, { windows, now }: SweepOptions): Generator<Old> {
+  const bytes = payloadBytes(db);
+  // Without the `+`, SQLite would compile the query again on every call.
+  const searches = ["kept_until <= $now", "kept_until IS NULL"].map(
+    (condition) =>
+      `SELECT seq, id, status, ${bytes} AS bytes, ${IS_IN_WINDOW} AS is_in_window
        FROM main.dispatch_outbox INDEXED BY dispatch_retention
        WHERE status <> 'pending' AND status <> 'delivering'
-         AND CASE status WHEN 'expired' THEN reason_code ELSE status END = $ending
-         AND kept_until ${kept} AND updated_at <= $before
+         AND CASE status WHEN 'expired' THEN reason_code ELSE status END = +$ending
+         AND ${condition} AND updated_at <= $before
        ORDER BY kept_until, updated_at
        LIMIT 1`,
-    ).get({ ending, now, before: now - keptS });
-  return first("<= $now") ?? first("IS NULL");
+  );
+
+  for (const [ending, window] of KEPT) {
+    if (windows[window] === 0) continue;
+    const params = { ending, now, before: now - windows[window] };
+    for (const sql of searches) {
+      const next = (): Old | null => statement<Old>(db, sql).get(params);
+      for (let row = next(); row !== null; row = next()) yield row;
+    }
+  }
 }
 
 /** Hides a message from sweeps until its dedup window ends. */

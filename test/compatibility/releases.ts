@@ -21,6 +21,7 @@ export const COMPATIBLE: readonly string[] = [
   "310be44b",
   "e682703e",
   "908589c0",
+  "d055fdd3",
 ];
 
 /** The last release. It alone must keep working on today's schemas. */

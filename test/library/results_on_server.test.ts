@@ -3,7 +3,6 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import pg from "pg";
 import { OutboxClient, typed } from "../../src/index.ts";
 import { freshRoles, restorePostgres } from "../compatibility/postgres_dump.ts";
-import { PREVIOUS } from "../compatibility/releases.ts";
 import { application, errorOf, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
@@ -55,7 +54,8 @@ test("a role that may only enqueue cannot wait, and one that may look can", asyn
 });
 
 test("a migration lets a role with column grants store results, and read them only with bodies", async () => {
-  await using database = await restorePostgres(PREVIOUS, await freshRoles());
+  // Release 0.13.0 is the last one without results.
+  await using database = await restorePostgres("908589c0", await freshRoles());
   await database.db.run(`TRUNCATE outbox.dispatch_holds`);
   await using writer = clientOf(database, await roleWithout(database, "UPDATE", "payload"));
   await using reader = clientOf(database, await roleWithout(database, "SELECT", "payload"));

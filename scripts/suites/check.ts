@@ -1,21 +1,24 @@
 /**
  * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
  * first. Checks types, lint, format and documents, builds the binary, and runs the quick tests.
- * With `--slow`, it lints the tests with types and runs the slow tests instead, and with
- * `--mutations` it runs the planted faults. Only a failed build stops later steps. The last line is
- * `N passed, N failed`.
+ * With `--slow`, it lints the tests with types and runs the slow tests instead. `--long` runs the
+ * further seeds and rows, and `--mutations` the planted faults. Only a failed build stops later
+ * steps. The last line is `N passed, N failed`.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Server, startServer } from "../../test/fixtures/postgres/server.ts";
 import type { Env } from "./environment.ts";
+import { OLDEST_POSTGRES, onOldestPostgres } from "./oldest_postgres.ts";
+import { ensureRequirements } from "./requirements.ts";
 import { scratchRoot } from "./scratch_root.ts";
 import { conclude, type Result, runStep, type Step, testFiles } from "./steps.ts";
-import { type Group, runsIn } from "./test_groups.ts";
+import { groupOf, hasLongCases, hasRareCases } from "./test_groups.ts";
 
-const group: Group =
-  (["slow", "mutations"] as const).find((it) => process.argv.includes(`--${it}`)) ?? "quick";
+const suite =
+  (["slow", "long", "mutations"] as const).find((it) => process.argv.includes(`--${it}`)) ??
+  "quick";
 const OXLINT = ["node_modules/oxlint/bin/oxlint", "--deny-warnings"];
 const TEST_CODE = [
   // Their own suites install the packages that these files import, and check them.
@@ -32,10 +35,12 @@ const SOURCES = [
   "scripts/**/*.ts",
   "examples/*/*.js",
 ];
+/** `test:upgrade` plays some of its days. */
+const OUTAGES = "test/compatibility/outages/compare.ts";
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 60_000;
 /** A step that takes longer is ended as hanging. */
-const STEP_TIMEOUT_MS = group === "quick" ? 900_000 : 2_400_000;
+const STEP_TIMEOUT_MS = suite === "quick" ? 900_000 : 2_400_000;
 
 /**
  * Turns off features that only help processes that live for minutes. This saves a fifth of the
@@ -66,6 +71,7 @@ const PARALLEL: readonly string[] = [
   ...process.argv.filter((argument) => argument === "--update-timings"),
 ];
 
+if (suite === "long") ensureRequirements("test:long");
 const parent = scratchRoot();
 const scratch = mkdtempSync(join(parent, "outbox-check-"));
 /** The directory for temporary files of the steps. */
@@ -92,7 +98,7 @@ async function sharedServer(): Promise<Server | null> {
   }
   try {
     const isInMemory = parent !== tmpdir();
-    const started = await startServer(isInMemory && group === "quick" ? { parent } : {});
+    const started = await startServer(isInMemory && suite === "quick" ? { parent } : {});
     process.env["TEST_POSTGRES_URL"] = started.url;
     console.log(`using   ${started.description}`);
     return started;
@@ -104,8 +110,8 @@ async function sharedServer(): Promise<Server | null> {
 
 /** Returns the steps without tests. The tools run in this Bun, so Node is not needed. */
 function staticSteps(): Step[] {
-  if (group === "mutations") return [];
-  if (group === "slow")
+  if (suite === "mutations" || suite === "long") return [];
+  if (suite === "slow")
     return [{ name: "lint of tests with types", args: [...OXLINT, "--type-aware", ...TEST_CODE] }];
   return [
     // The linter contains the compiler, and reports the type errors of the source.
@@ -127,16 +133,43 @@ async function staticChecks(): Promise<Result[]> {
 async function buildAndTest(): Promise<Result[]> {
   const built = await run({ name: "build", args: ["scripts/build/build.ts"] });
   if (built.tally.failed > 0) return [built];
-  const files = testFiles("test/**/*.test.ts").filter((file) => runsIn(group, file));
+  await server;
+  return [built, ...(await test())];
+}
+
+async function test(): Promise<Result[]> {
+  const files = testFiles("test/**/*.test.ts");
+  const own = files.filter((file) => groupOf(file) === suite);
+  switch (suite) {
+    case "quick":
+      return runTests("tests", own, { TEST_CASES: "ordinary" });
+    case "slow":
+      return [
+        ...(await runTests("slow files", own)),
+        ...(await runTests("rare cases", files.filter(hasRareCases), { TEST_CASES: "rare" })),
+      ];
+    case "long": {
+      const long = [...files.filter(hasLongCases), OUTAGES];
+      return [
+        ...(await runTests("further seeds and rows", long, { TEST_LONG: "1" })),
+        await run(onOldestPostgres(["quick", "slow"]), OLDEST_POSTGRES),
+      ];
+    }
+    case "mutations":
+      return runTests("planted faults", own);
+  }
+}
+
+function runTests(name: string, files: readonly string[], env: Env = {}): Promise<Result[]> {
   // These measure memory, so they need a small process: a child's peak starts at its parent's size.
   const hostile = files.filter((file) =>
     /^test\/(?:hostile\/|unit\/transport\/command\/spawn)/.test(file),
   );
   const others = files.filter((file) => !hostile.includes(file));
-  await server;
-  const steps = [run(testStep("tests", others, PARALLEL), group === "quick" ? MORE_MEMORY : {})];
-  if (hostile.length > 0) steps.push(run(testStep("hostile input", hostile)));
-  return [built, ...(await Promise.all(steps))];
+  const memory = suite === "quick" ? MORE_MEMORY : {};
+  const steps = [run(testStep(name, others, PARALLEL), { ...memory, ...env })];
+  if (hostile.length > 0) steps.push(run(testStep(`${name} with hostile input`, hostile), env));
+  return Promise.all(steps);
 }
 
 function testStep(name: string, tests: readonly string[], flags: readonly string[] = []): Step {
@@ -157,6 +190,6 @@ function litter(): Result {
 }
 
 function run(step: Step, more: Env = {}): Promise<Result> {
-  const env = { ...SHORT_LIVED, ...more, TMPDIR: temporary, TEST_GROUP: group };
+  const env = { ...SHORT_LIVED, ...more, TMPDIR: temporary };
   return runStep(step, { logs: scratch, env, timeoutMs: STEP_TIMEOUT_MS });
 }

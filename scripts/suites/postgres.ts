@@ -1,23 +1,18 @@
 /**
- * `npm run test:postgres`: storms and failover on several hosts, and all other tests of PostgreSQL
- * on its oldest supported version.
+ * `npm run test:postgres`: storms and failover on several hosts, and the store's quick files, on the
+ * oldest supported version of PostgreSQL. `test:long` adds the store's slow files.
  */
-import { BIN } from "../../test/cluster/server.ts";
+import { OLDEST_POSTGRES, onOldestPostgres } from "./oldest_postgres.ts";
 import { ensureRequirements } from "./requirements.ts";
-import { conclude, type Result, runLongStep, testFiles } from "./steps.ts";
+import { conclude, runLongStep, testFiles } from "./steps.ts";
 
 ensureRequirements("test:postgres");
 
 // The tests of clusters mostly wait for leases and timeouts. No two steps share a server.
+const tests = testFiles("test/cluster/**/*.test.ts");
 conclude(
   await Promise.all([
-    runTests("cluster", testFiles("test/cluster/**/*.test.ts")),
-    runTests("contract", testFiles("test/store/contract/**/*.test.ts")),
-    runTests("postgres", testFiles("test/postgres/**/*.test.ts")),
+    runLongStep({ name: "cluster", args: ["--timeout=120000"], tests }, OLDEST_POSTGRES),
+    runLongStep(onOldestPostgres(["quick"]), OLDEST_POSTGRES),
   ]),
 );
-
-function runTests(name: string, tests: readonly string[]): Promise<Result> {
-  const env = { TEST_POSTGRES_BIN: BIN, TEST_POSTGRES_URL: undefined };
-  return runLongStep({ name, args: ["--timeout=120000"], tests }, env);
-}

@@ -35,6 +35,12 @@ const FAKETIME: Requirement = {
   debian: "libfaketime",
 };
 
+const OLDEST_POSTGRES: Requirement = {
+  isMet: () => existsSync(join(POSTGRES_15, "pg_basebackup")),
+  fix: "install the Debian package postgresql-15, or set TEST_POSTGRES_BIN",
+  debian: "postgresql-15",
+};
+
 const PS = program("ps", "procps");
 
 /** Debian's Node is too old. */
@@ -58,17 +64,14 @@ const RECEIVERS: readonly Requirement[] = [
 
 export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:slow": [],
+  "test:long": [OLDEST_POSTGRES],
   "test:mutations": [],
   "test:first-use": [program("tmux"), PS],
   "test:upgrade": [program("git"), HISTORY],
   "test:postgres": [
     ROOT_USER,
     FAKETIME,
-    {
-      isMet: () => existsSync(join(POSTGRES_15, "pg_basebackup")),
-      fix: "install the Debian package postgresql-15, or set TEST_POSTGRES_BIN",
-      debian: "postgresql-15",
-    },
+    OLDEST_POSTGRES,
     debian("python3-psycopg", () => succeeds("/usr/bin/python3 -c 'import psycopg'")),
     program("ip", "iproute2"),
     program("nsenter", "util-linux"),

@@ -226,12 +226,16 @@ export function groupOf(file: string): Group {
   return isIn(SLOW) ? "slow" : "quick";
 }
 
-/** A file runs in its group. One that `npm test` shortens also runs with the slow ones, whole. */
-export function runsIn(group: Group, file: string): boolean {
-  const own = groupOf(file);
-  return own === group || (group === "slow" && own === "quick" && isShortened(file));
+/** Whether a quick file leaves some of its tests to `test:slow`. */
+export function hasRareCases(file: string): boolean {
+  return groupOf(file) === "quick" && imports(file, "matrix.ts");
 }
 
-function isShortened(file: string): boolean {
-  return readFileSync(join(import.meta.dir, "../..", file), "utf8").includes('/support/matrix.ts"');
+/** Whether a file leaves some of its seeds or rows to `test:long`. */
+export function hasLongCases(file: string): boolean {
+  return imports(file, "long.ts");
+}
+
+function imports(file: string, helper: string): boolean {
+  return readFileSync(join(import.meta.dir, "../..", file), "utf8").includes(`/support/${helper}"`);
 }

@@ -10,8 +10,7 @@ const sideBySide = run("upgrade", "side_by_side.ts");
 conclude([
   await run("config-route", "config_route.ts"),
   await run("in-flight", "previous_in_flight.ts"),
-  await run("outages-sqlite", "outages/on_sqlite.ts"),
-  await run("outages-postgres", "outages/on_postgres.ts"),
+  await run("outages", "outages/compare.ts"),
   await sideBySide,
 ]);
 

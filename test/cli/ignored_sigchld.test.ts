@@ -1,8 +1,8 @@
 /** Every command learns how its children end, even if its parent ignores SIGCHLD. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { CRONTAB } from "../docs/reader.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);

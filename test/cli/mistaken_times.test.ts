@@ -1,6 +1,6 @@
 /** A time that must have been meant differently is refused before anything changes. */
-import { expect, test } from "bun:test";
-import { matrix } from "../support/matrix.ts";
+import { expect } from "bun:test";
+import { test, testMatrix } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 
 const ENQUEUE = "enqueue --kind k --to me";
@@ -13,22 +13,20 @@ async function withMessages(): Promise<Workstation> {
   return host;
 }
 
-test.each(
-  matrix(2, [
-    "purge --since 30",
-    `${ENQUEUE} --not-before 3600`,
-    `${ENQUEUE} --not-before 1.5`,
-    `${ENQUEUE} --not-before 604800000`,
-    "purge --since 86400000",
-    "ls --before 2",
-    ...["0900", "18.30", "20270230"].map((time) => `${ENQUEUE} --not-before ${time}`),
-    "cancel --due-before 7",
-    "retry 2 --not-before 60",
-    "hold --all --until 900",
-    "audit --since 30",
-    "revive seat --reset-epoch 3600",
-  ]),
-)("%s is refused, because the number has no unit", async (line) => {
+testMatrix(2, [
+  "purge --since 30",
+  `${ENQUEUE} --not-before 3600`,
+  `${ENQUEUE} --not-before 1.5`,
+  `${ENQUEUE} --not-before 604800000`,
+  "purge --since 86400000",
+  "ls --before 2",
+  ...["0900", "18.30", "20270230"].map((time) => `${ENQUEUE} --not-before ${time}`),
+  "cancel --due-before 7",
+  "retry 2 --not-before 60",
+  "hold --all --until 900",
+  "audit --since 30",
+  "revive seat --reset-epoch 3600",
+])("%s is refused, because the number has no unit", async (line) => {
   using host = await withMessages();
   const before = host.rows();
   const number = line.split(" ").at(-1);
@@ -38,7 +36,7 @@ test.each(
   expect(host.rows()).toEqual(before);
 });
 
-test.each(matrix(1, ["3600", '"3600"', "3600.5"]))(
+testMatrix(1, ["3600", '"3600"', "3600.5"])(
   "a batch with not_before %s is refused",
   async (value) => {
     using host = new Workstation();
@@ -55,7 +53,7 @@ test("0, 1, a number after @ and real epoch seconds are times", async () => {
   }
 });
 
-test.each(matrix(1, ["cancel", "retry --scheduled", "purge", "move --into other"]))(
+testMatrix(1, ["cancel", "retry --scheduled", "purge", "move --into other"])(
   "%s refuses a --before in the future",
   async (command) => {
     using host = await withMessages();

@@ -2,7 +2,7 @@
  * This program on the PostgreSQL schema of release 0.13.0, between an upgrade and its migration.
  * Producers store their messages, and everything else names the migration.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import pg from "pg";
 import { OutboxClient, type WorkerEvent } from "../../src/index.ts";
 import { MIGRATIONS } from "../../src/store/postgres/schema.ts";
@@ -14,7 +14,7 @@ import {
 import { output } from "../fixtures/output.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, uniqueName } from "../fixtures/postgres/database.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { freshRoles, restorePostgres } from "./postgres_dump.ts";
 

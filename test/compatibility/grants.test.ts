@@ -10,8 +10,9 @@ import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { type Fresh, freshRole, uniqueName } from "../fixtures/postgres/database.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
 import { freshRoles, restorePostgres } from "./postgres_dump.ts";
-import { COMPATIBLE } from "./releases.ts";
+import { COMPATIBLE, PREVIOUS } from "./releases.ts";
 import { SETTINGS } from "./scenario.ts";
+import { orLong, sample } from "../support/long.ts";
 
 const DML = "SELECT, INSERT, UPDATE, DELETE";
 const onAll = (privileges: string, objects: string): string =>
@@ -165,7 +166,10 @@ async function failuresOf(address: string, steps: readonly string[]): Promise<st
 /** Makes the triggers take the path of a fallback, which uses the most tables. */
 const FALL_BACK = `INSERT INTO outbox.dispatch_routes VALUES ('k', false, 3600)`;
 
-describe.each([...COMPATIBLE])("from release %s", (release) => {
+/** The first release has every migration ahead of it, and the last one is what most users have. */
+const FROM = orLong([COMPATIBLE[0], PREVIOUS], [...COMPATIBLE]);
+
+describe.each(FROM)("from release %s", (release) => {
   test("hand-made roles keep working, also through a future revision, and read nothing more", async () => {
     await using database = await restorePostgres(release, await freshRoles());
     const roles: (Role & { name: string; address: string })[] = [];
@@ -200,7 +204,7 @@ describe.each([...COMPATIBLE])("from release %s", (release) => {
   });
 });
 
-describe.each(["05bde28", "a25a2cf"])("from release %s", (release) => {
+describe.each(sample(1, ["05bde28", "a25a2cf"]))("from release %s", (release) => {
   test.each(Object.entries(UPGRADES))("%s keeps the grants of a group", async (_, upgrade) => {
     await using database = await restorePostgres(release, await freshRoles());
     const [group, member] = [`"${uniqueName()} ""%s"" 'é', =/"`, await freshRole()];

@@ -1,9 +1,9 @@
 /** How the client reads its arguments, and which it refuses. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import { refusal, rows, type Shop, shop } from "../fixtures/shop.ts";
 import { count } from "../support/basics.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 describe("a body", () => {
   const circular: Record<string, unknown> = {};

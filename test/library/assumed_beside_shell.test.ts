@@ -1,7 +1,7 @@
 /** An assumed reservation covers the program's own messages, and leaves the shell's to the runner. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { application, ENGINES } from "../fixtures/library.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 

@@ -1,8 +1,8 @@
 /** The kinds that a client without `kinds` reserves, and a runner's routes that take them back. */
 import { Database } from "bun:sqlite";
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 

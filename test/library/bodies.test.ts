@@ -1,5 +1,5 @@
 /** Bodies that JSON cannot hold as they are, and bodies that fail a schema. This runs on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { runInNewContext } from "node:vm";
@@ -8,7 +8,7 @@ import { typed } from "../../src/index.ts";
 import { customers } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const CUT = "ok 😀".slice(0, -1);
 

@@ -1,29 +1,27 @@
 /** A message whose producer chose no limit gets that of the kind that delivers it. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { type Message, webhook } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, testMatrix } from "../support/matrix.ts";
 
 const THREE_DAYS = { max_attempts: 149, retry_limit: "time" };
 const EIGHT = { max_attempts: 8, retry_limit: "count" };
 const down = (): Promise<never> => Promise.reject(new Error("down"));
 
 describe.each(ENGINES)("%s", (engine) => {
-  test.each(
-    matrix(2, [
-      ["retry_for", { retry_for: "3d" }, down, {}, THREE_DAYS],
-      ["a webhook", {}, webhook(down), {}, THREE_DAYS],
-      ["more attempts", { max_attempts: 9 }, down, {}, { max_attempts: 9, retry_limit: "count" }],
-      ["fewer attempts", { max_attempts: 7 }, down, {}, EIGHT],
-      ["a short retry_for", { retry_for: "1m" }, down, {}, EIGHT],
-      ["no limit", {}, down, {}, EIGHT],
-      ["retry_for, and a message with 8", { retry_for: "3d" }, down, { max_attempts: 8 }, EIGHT],
-      ["a webhook with 8", { max_attempts: 8 }, webhook(down), {}, EIGHT],
-      ["a webhook, and a message with 8", {}, webhook(down), { max_attempts: 8 }, EIGHT],
-      ["a webhook without a backoff", { backoff: { base: "0" } }, webhook(down), {}, EIGHT],
-    ]),
-  )("the limit after the first claim by a kind with %s", async (name, kind, job, own, limit) => {
+  testMatrix(2, [
+    ["retry_for", { retry_for: "3d" }, down, {}, THREE_DAYS],
+    ["a webhook", {}, webhook(down), {}, THREE_DAYS],
+    ["more attempts", { max_attempts: 9 }, down, {}, { max_attempts: 9, retry_limit: "count" }],
+    ["fewer attempts", { max_attempts: 7 }, down, {}, EIGHT],
+    ["a short retry_for", { retry_for: "1m" }, down, {}, EIGHT],
+    ["no limit", {}, down, {}, EIGHT],
+    ["retry_for, and a message with 8", { retry_for: "3d" }, down, { max_attempts: 8 }, EIGHT],
+    ["a webhook with 8", { max_attempts: 8 }, webhook(down), {}, EIGHT],
+    ["a webhook, and a message with 8", {}, webhook(down), { max_attempts: 8 }, EIGHT],
+    ["a webhook without a backoff", { backoff: { base: "0" } }, webhook(down), {}, EIGHT],
+  ])("the limit after the first claim by a kind with %s", async (name, kind, job, own, limit) => {
     await using app = await application(engine);
     using _ = output();
     const { id } = await app
@@ -43,16 +41,14 @@ describe.each(ENGINES)("%s", (engine) => {
   const withOwnSignal = (message: Message) => hook({ ...message, signal: AbortSignal.abort() });
   const withOwnBug = (message: Message) => down().then(() => hook(message));
 
-  test.each(
-    matrix(1, [
-      ["its webhook fails", {}, wrapped, {}, THREE_DAYS],
-      ["it throws another error for its webhook's", {}, rethrowing, {}, THREE_DAYS],
-      ["it gives its webhook another signal", {}, withOwnSignal, {}, THREE_DAYS],
-      ["it fails before its webhook", {}, withOwnBug, {}, EIGHT],
-      ["its kind has chosen 8", { max_attempts: 8 }, wrapped, {}, EIGHT],
-      ["its message has chosen 8", {}, wrapped, { max_attempts: 8 }, EIGHT],
-    ]),
-  )("the limit of a handler that wraps a webhook, if %s", async (_name, kind, job, own, limit) => {
+  testMatrix(1, [
+    ["its webhook fails", {}, wrapped, {}, THREE_DAYS],
+    ["it throws another error for its webhook's", {}, rethrowing, {}, THREE_DAYS],
+    ["it gives its webhook another signal", {}, withOwnSignal, {}, THREE_DAYS],
+    ["it fails before its webhook", {}, withOwnBug, {}, EIGHT],
+    ["its kind has chosen 8", { max_attempts: 8 }, wrapped, {}, EIGHT],
+    ["its message has chosen 8", {}, wrapped, { max_attempts: 8 }, EIGHT],
+  ])("the limit of a handler that wraps a webhook, if %s", async (_name, kind, job, own, limit) => {
     await using app = await application(engine);
     using _ = output();
     const { id } = await app

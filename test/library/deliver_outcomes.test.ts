@@ -1,6 +1,6 @@
 /** What `outbox.deliver` writes on SQLite, while another connection locks or changes the file. */
 import { Database } from "bun:sqlite";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { once } from "node:events";
 import {
   type EnqueueOptions,
@@ -14,7 +14,7 @@ import { claimThis } from "../../src/store/sqlite/claim.ts";
 import { until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
 import { claimOptions, row, scratch } from "../support/basics.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const SHORT_LEASE = { lease: "1s" };
 const TAKEN_OVER = { status: "delivering", attempt: 2, lock_token: "another token" };

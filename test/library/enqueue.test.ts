@@ -1,10 +1,10 @@
 /** Options, batches and warnings of `enqueue`. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import * as v from "valibot";
 import { type NewMessage, OutboxError, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 describe.each([...ENGINES])("%s", (engine) => {
   test("a repeat with another ordering key keeps the first message, and warns each time", async () => {

@@ -1,8 +1,8 @@
 /** Which purges delete unfinished messages, and which count those that they leave. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../support/matrix.ts";
 
 const ANN = "ann@example.com";
 
@@ -24,17 +24,15 @@ async function mailbox(engine: (typeof ENGINES)[number]) {
 }
 
 describe.each(ENGINES)("%s", (engine) => {
-  test.each(
-    matrix(1, [
-      { deliver_to: ANN },
-      { deliver_to: [ANN, "nobody"], kind: "mail", since: 0 },
-      { dedup_key: [`${ANN} 1`, `${ANN} 2`] },
-      { ordering_key: ANN },
-      { correlation_id: ANN },
-      { search: ANN },
-      { error: ANN },
-    ]),
-  )("a purge by %j counts the unfinished message that it leaves", async (filter) => {
+  testMatrix(1, [
+    { deliver_to: ANN },
+    { deliver_to: [ANN, "nobody"], kind: "mail", since: 0 },
+    { dedup_key: [`${ANN} 1`, `${ANN} 2`] },
+    { ordering_key: ANN },
+    { correlation_id: ANN },
+    { search: ANN },
+    { error: ANN },
+  ])("a purge by %j counts the unfinished message that it leaves", async (filter) => {
     await using app = await mailbox(engine);
     const { outbox } = app;
     const left = { changed: 1, refused: 0, unfinished: 1 };

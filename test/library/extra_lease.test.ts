@@ -1,11 +1,11 @@
 /** Handlers that are running on PostgreSQL during an outage that outlasts their lease. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import pg from "pg";
 import { OutboxClient } from "../../src/index.ts";
 import { until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { matrix } from "../support/matrix.ts";
+import { testMatrix } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 
 setDefaultTimeout(60_000);
@@ -34,7 +34,7 @@ const CASES = [
   ["deliver", "has succeeded", 1],
 ] as const;
 
-test.each(matrix(1, CASES))(
+testMatrix(1, CASES)(
   "%s keeps the claim of a handler that %s, with max_attempts %d",
   async (method, state, max_attempts) => {
     await using world = await PostgresWorld.open();

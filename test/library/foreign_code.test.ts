@@ -1,7 +1,7 @@
 /** An application's trigger that no longer fits its tables is not mistaken for damage to ours. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { application, errorOf } from "../fixtures/library.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, testMatrix } from "../support/matrix.ts";
 import { refusal } from "../store/refusal.ts";
 
 type App = Awaited<ReturnType<typeof application>>;
@@ -23,38 +23,36 @@ describe("SQLite", () => {
     CREATE TABLE users (status); CREATE TABLE "Order Log" (id);
     CREATE TRIGGER unrelated AFTER INSERT ON users BEGIN SELECT NEW.status; END`;
 
-  test.each(
-    matrix(1, [
-      [trigger("UPDATE orders SET status = 'sent'"), /trigger app .*table orders .*: status/],
-      [trigger("INSERT INTO orders (note) VALUES (1)"), /trigger app .*orders has no column/],
-      [trigger("INSERT INTO orders (status) VALUES (1)"), /orders has no column named status/],
-      [trigger("INSERT INTO dispatch_log (kind) VALUES (1)"), /dispatch_log has no column/],
-      [trigger("INSERT INTO dispatch_log VALUES (NULL)"), /custom trigger.*dispatch_log\.id/],
-      [trigger("SELECT orders.status FROM orders"), /table orders .*orders\.status/],
-      [trigger("SELECT o.kind FROM ORDERS o"), /table orders .*o\.kind/],
-      [trigger('UPDATE "order log" SET Status = 1'), /table Order Log .*Status/],
-      [trigger("SELECT NEW.note"), /trigger app on dispatch_outbox.*NEW\.note/],
-      [trigger("DELETE FROM status"), /trigger app .*no such table: main\.status/],
-      [trigger("DELETE FROM dispatch_gone"), /trigger app .*main\.dispatch_gone/],
-      [trigger("INSERT INTO orders VALUES (1, 2)"), /trigger app .*orders has 1 columns/],
-      [trigger("INSERT INTO orders (id) VALUES (1, 2)"), /table orders .*2 values for 1/],
-      [trigger("INSERT INTO admin_events (kind) VALUES (1)"), /trigger app .*no column named kind/],
-      [
-        `CREATE VIEW open_orders AS SELECT status FROM orders;
+  testMatrix(1, [
+    [trigger("UPDATE orders SET status = 'sent'"), /trigger app .*table orders .*: status/],
+    [trigger("INSERT INTO orders (note) VALUES (1)"), /trigger app .*orders has no column/],
+    [trigger("INSERT INTO orders (status) VALUES (1)"), /orders has no column named status/],
+    [trigger("INSERT INTO dispatch_log (kind) VALUES (1)"), /dispatch_log has no column/],
+    [trigger("INSERT INTO dispatch_log VALUES (NULL)"), /custom trigger.*dispatch_log\.id/],
+    [trigger("SELECT orders.status FROM orders"), /table orders .*orders\.status/],
+    [trigger("SELECT o.kind FROM ORDERS o"), /table orders .*o\.kind/],
+    [trigger('UPDATE "order log" SET Status = 1'), /table Order Log .*Status/],
+    [trigger("SELECT NEW.note"), /trigger app on dispatch_outbox.*NEW\.note/],
+    [trigger("DELETE FROM status"), /trigger app .*no such table: main\.status/],
+    [trigger("DELETE FROM dispatch_gone"), /trigger app .*main\.dispatch_gone/],
+    [trigger("INSERT INTO orders VALUES (1, 2)"), /trigger app .*orders has 1 columns/],
+    [trigger("INSERT INTO orders (id) VALUES (1, 2)"), /table orders .*2 values for 1/],
+    [trigger("INSERT INTO admin_events (kind) VALUES (1)"), /trigger app .*no column named kind/],
+    [
+      `CREATE VIEW open_orders AS SELECT status FROM orders;
          ${trigger("SELECT * FROM open_orders")}`,
-        /in view open_orders, .*table orders .*: status/,
-      ],
-      [
-        `CREATE TRIGGER second AFTER INSERT ON orders BEGIN SELECT NEW.status; END;
+      /in view open_orders, .*table orders .*: status/,
+    ],
+    [
+      `CREATE TRIGGER second AFTER INSERT ON orders BEGIN SELECT NEW.status; END;
          ${trigger("DELETE FROM dispatch_log", "fine")}; ${trigger("INSERT INTO orders VALUES (1)")}`,
-        /failed in trigger second on orders, [^,]*\(no such column: NEW\.status/,
-      ],
-      [
-        `ALTER TABLE dispatch_outbox ADD COLUMN shop TEXT; ${trigger("UPDATE orders SET status = 1")}`,
-        /trigger app .*table orders/,
-      ],
-    ]),
-  )("the error names the application's code: %s", async (sql, named) => {
+      /failed in trigger second on orders, [^,]*\(no such column: NEW\.status/,
+    ],
+    [
+      `ALTER TABLE dispatch_outbox ADD COLUMN shop TEXT; ${trigger("UPDATE orders SET status = 1")}`,
+      /trigger app .*table orders/,
+    ],
+  ])("the error names the application's code: %s", async (sql, named) => {
     await using app = await application("sqlite");
     await app.sql(`${TABLES}; ${sql}`);
     for (const error of await errorsOf(app)) {
@@ -123,15 +121,13 @@ describe("PostgreSQL", () => {
     }
   }
 
-  test.each(
-    matrix(1, [
-      ["UPDATE APP.orders SET status = 1", "42703"],
-      ["DELETE FROM APP.dispatch_log", "42P01"],
-      ["DELETE FROM orders", "42P01"],
-      ["PERFORM NEW.note", "42703"],
-      ["PERFORM APP.gone()", "42883"],
-    ]),
-  )("the error names the application's function: %s", (body, state) =>
+  testMatrix(1, [
+    ["UPDATE APP.orders SET status = 1", "42703"],
+    ["DELETE FROM APP.dispatch_log", "42P01"],
+    ["DELETE FROM orders", "42P01"],
+    ["PERFORM NEW.note", "42703"],
+    ["PERFORM APP.gone()", "42883"],
+  ])("the error names the application's function: %s", (body, state) =>
     withTrigger(body, async (app) => {
       const { code, stderr } = await app.cli("enqueue", "--kind", "k", "--to", "me");
       expect(code).toBe(74);
@@ -170,36 +166,34 @@ describe("PostgreSQL", () => {
     };
   }
 
-  test.each(
-    matrix(1, [
-      ["is in its search path", plpgsql("audit"), "audit"],
-      ["needs quotes", plpgsql('"Audit (v1.2)"'), '"Audit (v1.2)"'],
-      ["has the name of one of ours, which takes arguments", plpgsql("refuse"), "refuse"],
-      [
-        "fails in an expression",
-        plpgsql("audit", "DECLARE n int; BEGIN n := outbox_gone(1); RETURN NEW; END"),
-        "audit",
-      ],
-      [
-        "fails in a DO block",
-        plpgsql("audit", "BEGIN DO $$ BEGIN DELETE FROM dropped; END $$; RETURN NEW; END"),
-        "audit",
-      ],
-      [
-        "does not compile",
-        `SET LOCAL check_function_bodies = off;
+  testMatrix(1, [
+    ["is in its search path", plpgsql("audit"), "audit"],
+    ["needs quotes", plpgsql('"Audit (v1.2)"'), '"Audit (v1.2)"'],
+    ["has the name of one of ours, which takes arguments", plpgsql("refuse"), "refuse"],
+    [
+      "fails in an expression",
+      plpgsql("audit", "DECLARE n int; BEGIN n := outbox_gone(1); RETURN NEW; END"),
+      "audit",
+    ],
+    [
+      "fails in a DO block",
+      plpgsql("audit", "BEGIN DO $$ BEGIN DELETE FROM dropped; END $$; RETURN NEW; END"),
+      "audit",
+    ],
+    [
+      "does not compile",
+      `SET LOCAL check_function_bodies = off;
          ${plpgsql("audit", "DECLARE it dropped%ROWTYPE; BEGIN RETURN NEW; END")}`,
-        "audit",
-      ],
-      [
-        "is written in SQL",
-        `SET LOCAL check_function_bodies = off;
+      "audit",
+    ],
+    [
+      "is written in SQL",
+      `SET LOCAL check_function_bodies = off;
          CREATE FUNCTION APP.is_known(text) RETURNS boolean LANGUAGE sql AS 'SELECT true FROM dropped';
          ${plpgsql("audit").replace("EXECUTE", "WHEN (APP.is_known(NEW.kind)) EXECUTE")}`,
-        "is_known",
-      ],
-    ]),
-  )("the error names a function without its schema if it %s", async (_, sql, name) => {
+      "is_known",
+    ],
+  ])("the error names a function without its schema if it %s", async (_, sql, name) => {
     await using app = await applicationWith(sql);
     const { code, stderr } = await app.cli("enqueue", "--kind", "k", "--to", "me");
     expect([code, stderr]).toEqual([74, expect.stringContaining(`custom function ${name} (`)]);

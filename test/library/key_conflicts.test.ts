@@ -1,10 +1,10 @@
 /** A dedup key that meets a message of another tenant, kind or destination. */
 import type { Database } from "bun:sqlite";
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { type EnqueueOptions, OutboxError } from "../../src/index.ts";
 import { application, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../support/matrix.ts";
 import { sh, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -73,7 +73,7 @@ describe.each(["sqlite", "async sqlite", "postgres"])("%s", (client) => {
     (fields) => enqueueInCli(app, { ...KEY, ...fields }),
   ];
 
-  test.each(matrix(3, OUTCOMES))(
+  testMatrix(3, OUTCOMES)(
     "another tenant's key, whose message is %s, with %j: refused is %p",
     async (state, fields, isRefused) => {
       for (const way of [0, 1, 2]) {

@@ -1,12 +1,12 @@
 /** `count` as an application uses it. test/store/contract/count.test.ts compares it with `list`. */
 import { Database } from "bun:sqlite";
-import { afterEach, describe, expect, jest, spyOn, test } from "bun:test";
+import { afterEach, describe, expect, jest, spyOn } from "bun:test";
 import { type Kinds, OutboxClient } from "../../src/index.ts";
 import { Count } from "../../src/store/count/count.ts";
 import { COUNT_REACH } from "../../src/store/count/part.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 afterEach(() => {
   jest.useRealTimers();

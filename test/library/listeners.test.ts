@@ -1,9 +1,9 @@
 /** How `done`, `drain` and `deliver` wait for an asynchronous `on_event`. */
-import { afterEach, describe, expect, jest, spyOn, test } from "bun:test";
+import { afterEach, describe, expect, jest, spyOn } from "bun:test";
 import { Permanent, type WorkerEvent } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 afterEach(() => {
   jest.useRealTimers();

@@ -1,9 +1,9 @@
 /** The class `OutboxClient`. test:integrations runs this on Node too. */
 // oxlint-disable typescript/unbound-method -- these tests show that the methods are bound
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const kinds = { mail: {}, report: { max_attempts: 2 } };
 const quiet = { on_event() {} };

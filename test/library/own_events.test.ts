@@ -1,13 +1,13 @@
 /** The worker of a kind hears how the overdue messages of that kind end. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
-import { matrix } from "../support/matrix.ts";
+import { testMatrix } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
 describe.each(ENGINES)("%s", (engine) => {
-  test.each(matrix(1, ["has no free slot", "is stopping"]))(
+  testMatrix(1, ["has no free slot", "is stopping"])(
     "a worker that %s gets the expired events of its kind",
     async (state) => {
       await using app = await application(engine);

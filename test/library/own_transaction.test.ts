@@ -1,10 +1,10 @@
 /** A call that commits on its own, made while the application's SQLite connection has the lock. */
 import { Database } from "bun:sqlite";
-import { afterEach, beforeEach, describe, expect, mock, spyOn, test } from "bun:test";
+import { afterEach, beforeEach, describe, expect, mock, spyOn } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { scratch } from "../support/basics.ts";
-import { matrix } from "../support/matrix.ts";
+import { test, testMatrix } from "../support/matrix.ts";
 
 // Each look at the clock takes a second, so that the waits for the lock end after a few tries.
 beforeEach(() => {
@@ -37,7 +37,7 @@ describe.each(["wal", "delete", "memory"])("journal mode %s", (mode) => {
   // In memory, `deliver` leaves its messages to a worker instead of waiting.
   const names = Object.keys(CALLS).filter((name) => mode !== "memory" || name !== "deliver");
 
-  test.each(matrix(1, names))("%s says to call after the commit", async (name) => {
+  testMatrix(1, names)("%s says to call after the commit", async (name) => {
     using directory = scratch();
     using db = new Database(mode === "memory" ? ":memory:" : directory.file("app.db"));
     db.run(`PRAGMA journal_mode = ${mode}`);

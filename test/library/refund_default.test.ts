@@ -1,10 +1,10 @@
 /** A stop gives an interrupted attempt back by default, up to three times in a row. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { once } from "node:events";
 import { type Message, type OutboxClient, RetryAfter, Snooze } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, testMatrix } from "../support/matrix.ts";
 
 const NO_BACKOFF = { base: "0", max: "0" };
 
@@ -41,13 +41,11 @@ function longThenShort(long: number, short: number, destinations = 1) {
 }
 
 describe.each(ENGINES)("%s", (engine) => {
-  test.each(
-    matrix(1, [
-      ["stop", (outbox) => deploy(outbox)],
-      ["drain", (outbox) => outbox.drain(...cutOff())],
-      ["deliver", (outbox, answer) => outbox.deliver(answer, ...cutOff())],
-    ]),
-  )("%s refunds an attempt, and logs one line", async (_, interrupt) => {
+  testMatrix(1, [
+    ["stop", (outbox) => deploy(outbox)],
+    ["drain", (outbox) => outbox.drain(...cutOff())],
+    ["deliver", (outbox, answer) => outbox.deliver(answer, ...cutOff())],
+  ])("%s refunds an attempt, and logs one line", async (_, interrupt) => {
     await using app = await application(engine);
     using printed = output();
     const outbox = app.outbox({ job: { max_attempts: 2 } });
@@ -60,13 +58,11 @@ describe.each(ENGINES)("%s", (engine) => {
     ]);
   });
 
-  test.each(
-    matrix(3, [
-      ["the only attempt counts", 1, {}, { status: "dead_letter", attempt: 1 }],
-      ["refund: true gives the only attempt back", 1, { refund: true }, { attempt: 0 }],
-      ["the last of two attempts is given back", 2, {}, { status: "pending", attempt: 1 }],
-    ]),
-  )("an interruption at the limit: %s", async (_name, max_attempts, options, expected) => {
+  testMatrix(3, [
+    ["the only attempt counts", 1, {}, { status: "dead_letter", attempt: 1 }],
+    ["refund: true gives the only attempt back", 1, { refund: true }, { attempt: 0 }],
+    ["the last of two attempts is given back", 2, {}, { status: "pending", attempt: 1 }],
+  ])("an interruption at the limit: %s", async (_name, max_attempts, options, expected) => {
     await using app = await application(engine);
     using _ = output();
     const outbox = app.outbox({ job: { max_attempts, backoff: NO_BACKOFF } });
@@ -91,13 +87,11 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(await outbox.get(id)).toMatchObject({ status: "pending", attempt: 0 });
   });
 
-  test.each(
-    matrix(1, [
-      ["by default, the fourth and later ones count", {}, [0, 0, 0, 1, 2]],
-      ["with refund: true, none counts", { refund: true }, [0, 0, 0, 0, 0]],
-      ["with refund: false, all count", { refund: false }, [1, 2, 3, 4, 5]],
-    ]),
-  )("five interruptions in a row: %s", async (name, options, expected) => {
+  testMatrix(1, [
+    ["by default, the fourth and later ones count", {}, [0, 0, 0, 1, 2]],
+    ["with refund: true, none counts", { refund: true }, [0, 0, 0, 0, 0]],
+    ["with refund: false, all count", { refund: false }, [1, 2, 3, 4, 5]],
+  ])("five interruptions in a row: %s", async (name, options, expected) => {
     await using app = await application(engine);
     using _ = output();
     const outbox = app.outbox({ job: { backoff: NO_BACKOFF } });
@@ -156,15 +150,13 @@ describe.each(ENGINES)("%s", (engine) => {
     expect((await outbox.get(id))?.attempt).toBe(1);
   });
 
-  test.each(
-    matrix(1, [
-      ["8 long jobs", longThenShort(8, 12), {}],
-      ["8 long jobs, with prefetch", longThenShort(8, 12), { prefetch: 24 }],
-      ["16 long jobs, with prefetch", longThenShort(16, 12), { prefetch: 24 }],
-      ["16 long jobs, with prefetch and destinations", longThenShort(16, 12, 28), { prefetch: 24 }],
-      ["8 long jobs, with prefetch and destinations", longThenShort(8, 12, 20), { prefetch: 24 }],
-    ]),
-  )("12 short jobs start through ten deploys behind %s", async (name, messages, work) => {
+  testMatrix(1, [
+    ["8 long jobs", longThenShort(8, 12), {}],
+    ["8 long jobs, with prefetch", longThenShort(8, 12), { prefetch: 24 }],
+    ["16 long jobs, with prefetch", longThenShort(16, 12), { prefetch: 24 }],
+    ["16 long jobs, with prefetch and destinations", longThenShort(16, 12, 28), { prefetch: 24 }],
+    ["8 long jobs, with prefetch and destinations", longThenShort(8, 12, 20), { prefetch: 24 }],
+  ])("12 short jobs start through ten deploys behind %s", async (name, messages, work) => {
     await using app = await application(engine);
     using _ = output();
     const outbox = app.outbox({ job: {} });
@@ -174,13 +166,11 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(await outbox.list({ status: "delivered" })).toHaveLength(12);
   });
 
-  test.each(
-    matrix(1, [
-      [6, "normal"],
-      [5, "normal"],
-      [5, "high"],
-    ]),
-  )(
+  testMatrix(1, [
+    [6, "normal"],
+    [5, "normal"],
+    [5, "high"],
+  ])(
     "a refunded message leaves probes to others (%d failures, %s priority)",
     async (failures, priority) => {
       await using app = await application(engine);

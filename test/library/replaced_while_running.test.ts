@@ -1,9 +1,9 @@
 /** A replaced message never runs after, or beside, the message that has replaced it. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import type { Message } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 

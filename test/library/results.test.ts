@@ -1,10 +1,10 @@
 /** A kind with `result` stores what its handler returns. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import * as v from "valibot";
 import { OutboxClient, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const MIB = 2 ** 20;
 

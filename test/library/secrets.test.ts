@@ -1,10 +1,10 @@
 /** Secrets in the errors of handlers and the responses to webhooks. This runs on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { RetryAfter, Snooze, webhook, type WorkerEvent } from "../../src/index.ts";
 import { customers } from "../fixtures/customers.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const REQUEST_ID = "7f3c9a1e5b2d48c6a0e1f2b3c4d5e6f7";
 const ERROR = `request ${REQUEST_ID} to https://app:SESAME-1@crm.example/ failed`;

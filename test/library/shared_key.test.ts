@@ -1,11 +1,11 @@
 /** `shared_key` and `--shared-key`: a dedup key that kinds or tenants share on purpose. */
 import type { Database } from "bun:sqlite";
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout } from "bun:test";
 import { asAsync } from "../fixtures/async_sqlite.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
 import { ID } from "../support/home.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -52,13 +52,11 @@ describe.each([...ENGINES, "async sqlite"] as const)("%s", (client) => {
     expect(await enqueue("sync_high")).toMatchObject({ outcome: "created" });
   });
 
-  test.each(
-    matrix(1, [
-      ["replace", ["acme expired", "globex pending"]],
-      ["keep_while_unfinished", ["acme pending"]],
-      [undefined, ["acme pending"]],
-    ] as const),
-  )("tenants that are named share the key with %s", async (on_duplicate, expected) => {
+  testMatrix(1, [
+    ["replace", ["acme expired", "globex pending"]],
+    ["keep_while_unfinished", ["acme pending"]],
+    [undefined, ["acme pending"]],
+  ] as const)("tenants that are named share the key with %s", async (on_duplicate, expected) => {
     await using app = await open();
     const of = (tenant_id: string) => ({ kind: "k", body: {}, ...SHARED, tenant_id, on_duplicate });
     await app.client.enqueueMany(app.tx, [of("acme"), of("globex")]);

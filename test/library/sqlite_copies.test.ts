@@ -3,12 +3,12 @@
  * test/integrations/sqlite_copies.test.ts loads two real ones.
  */
 import { Database } from "bun:sqlite";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { linkSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { type AsyncTransaction, OutboxClient } from "../../src/index.ts";
 import { scratch } from "../support/basics.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const REFUSAL = /open in two copies of SQLite/;
 

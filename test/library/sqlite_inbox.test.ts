@@ -1,11 +1,11 @@
 /** The client's inbox on the application's SQLite database. */
 import { Database } from "bun:sqlite";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { type InboxClaim, OutboxClient, type OutboxInbox } from "../../src/index.ts";
 import { ownHolder } from "../../src/platform/host.ts";
 import { refusal, shop } from "../fixtures/shop.ts";
 import { count, scratch } from "../support/basics.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const ID = "0a".repeat(16);
 

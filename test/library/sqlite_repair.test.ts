@@ -1,13 +1,13 @@
 /** `install` after a schema tool has dropped parts of the schema. */
 import { Database } from "bun:sqlite";
-import { expect, spyOn, test } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { parts } from "../../src/store/sqlite/migrate.ts";
 import { column } from "../../src/store/sqlite/sqlite.ts";
 import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
 import { installRevision } from "../fixtures/revisions.ts";
 import { refusal } from "../fixtures/shop.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const install = (db: Database): Promise<void> => new OutboxClient(db).install();
 

@@ -1,8 +1,8 @@
 /** `schedule`, `unschedule` and `schedules`. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { sleep } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const daily = { kind: "digest", cron: "0 9 * * *" };
 const namesOf = (all) => all.map(({ name }) => name);

@@ -1,12 +1,12 @@
 /** A webhook sends the output of the kind's schema. This runs on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { createHmac } from "node:crypto";
 import * as v from "valibot";
 import { typed, webhook } from "../../src/index.ts";
 import { customers, ignore, keyOf } from "../fixtures/customers.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const user = { id: 7, password_hash: "s3cret" };
 const User = v.object({ id: v.number() });

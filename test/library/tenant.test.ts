@@ -1,8 +1,8 @@
 /** One tenant's messages, and filter values that are missing. This runs on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const VERBS = ["retry", "cancel", "purge"] as const;
 const NOTHING = { changed: 0, refused: 0 };

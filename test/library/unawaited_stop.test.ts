@@ -1,9 +1,9 @@
 /** What becomes of a real process whose worker stops. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { join } from "node:path";
 import { buildLibrary } from "../../scripts/build/library.ts";
 import { TestHome } from "../support/home.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const SOURCE = join(import.meta.dir, "../../src/index.ts");
 
@@ -29,7 +29,9 @@ const DROPS_STOP = `void worker.stop();
 
 const STOPPED = expect.stringContaining("the outbox worker has stopped");
 
-describe.each(matrix(1, RUNTIMES))("%s", (_, program, importDatabase) => {
+describe.each(RUNTIMES)("%s", (runtime, program, importDatabase) => {
+  const test = ordinaryIf(runtime === "Bun");
+
   async function run(code: string) {
     using place = new TestHome();
     const library = program === "node" ? await buildLibrary(place.home) : SOURCE;

@@ -1,10 +1,10 @@
 /** `outbox.wait` resolves with a message once it has finished. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { getEventListeners } from "node:events";
 import { OutboxClient, Permanent, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const KINDS = { double: { result: typed<number>() } };
 const HANDLERS = { double: ({ body }) => body.n * 2 };

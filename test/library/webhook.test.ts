@@ -1,11 +1,11 @@
 /** What `webhook` sends, and what it makes of a response. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { Webhook } from "standardwebhooks";
 import { type Message, Permanent, Snooze, webhook, type WebhookTarget } from "../../src/index.ts";
 import { type Answer, batch, customers, ignore, keyOf } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const QUIET = { on_event: ignore };
 

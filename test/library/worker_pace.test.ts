@@ -1,8 +1,8 @@
 /** The `pace` of a worker, alone and beside others. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { batch, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -68,15 +68,13 @@ describe.each([...ENGINES])("%s", (engine) => {
     }
   });
 
-  rareTest.each(
-    matrix(1, [
-      ["a higher rate", {}, { pace: "1000/s" }],
-      ["no pace", {}, {}],
-      ["skip_waits", {}, { pace: "1/h", skip_waits: true }],
-      ["a rate of the kind", { pace: "1000/s" }, { pace: "1/h" }],
-      ["an exempt kind", { pace: "0" }, { pace: "1/h" }],
-    ]),
-  )("with %s, the waits of many destinations end", async (_, news, options) => {
+  rareTest.each([
+    ["a higher rate", {}, { pace: "1000/s" }],
+    ["no pace", {}, {}],
+    ["skip_waits", {}, { pace: "1/h", skip_waits: true }],
+    ["a rate of the kind", { pace: "1000/s" }, { pace: "1/h" }],
+    ["an exempt kind", { pace: "0" }, { pace: "1/h" }],
+  ])("with %s, the waits of many destinations end", async (_, news, options) => {
     await using app = await application(engine);
     await app.outbox().enqueueMany(
       app.db,

@@ -6,9 +6,9 @@ import { enqueueReserving } from "../../src/store/postgres/enqueue_in_transactio
 import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { countedEntropy } from "../support/basics.ts";
-import { scaled } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { request } from "../support/world.ts";
+import { scaled } from "../support/long.ts";
 
 const PLAIN = `${SCHEMA}
   INSERT INTO outbox.dispatch_routes VALUES ('with_fallback', false, 60);

@@ -1,9 +1,9 @@
 /** `outbox.enqueue` takes, refuses and stores what the library and the SQLite view do. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { rawBody } from "../../src/core/envelope.ts";
 import { checkRequest, destinationProblem } from "../../src/core/request.ts";
 import { type Arguments, callEnqueue, resultOf, TYPES } from "../fixtures/postgres/program.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
 import { T0 } from "../support/basics.ts";

@@ -1,5 +1,5 @@
 /** A batch takes its own path, which must store what single requests store. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Answer } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
@@ -7,7 +7,7 @@ import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts"
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const request = (fields: object = {}, durations: object = {}) => ({
   ...prepareRequest(checkRequest({ kind: "k", deliver_to: "d", ...fields }), hostEntropy),

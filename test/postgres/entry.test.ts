@@ -1,7 +1,7 @@
 /** Enqueues from a host with another clock, over a bad network, or with few rights. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { TestHome } from "../support/home.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { freshRole, Session } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";

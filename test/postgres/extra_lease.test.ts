@@ -1,11 +1,11 @@
 /** After an outage, holders get one more lease before their claims are ended or taken over. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import { Connection } from "../../src/runner/connection.ts";
 import type { Store } from "../../src/store/store.ts";
 import { failureOf } from "../fixtures/postgres/connecting.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { CIRCUIT, CLAIM, type Claim, claiming, only, passOptions } from "../support/world.ts";
 
@@ -159,15 +159,18 @@ rareTest("a lease that ends just after an outage is extended too", async () => {
   expect(await other.claim()).toEqual(["delivering 2"]);
 });
 
-for (const takersLeaseS of matrix(1, [2, 600]))
-  test(`the extra lease is the holder's, beside a lease of ${takersLeaseS}s`, async () => {
-    await using world = await PostgresWorld.open();
-    using other = await taker(world, { defaultLeaseS: takersLeaseS });
-    const { seq } = await claimed(world);
-    await other.outage(OUTAGE_S);
-    expect(await other.claim()).toEqual([]);
-    expect(await world.row(seq)).toMatchObject({ next_attempt_at: world.now + LEASE_S });
-  });
+for (const takersLeaseS of [2, 600])
+  ordinaryIf(takersLeaseS === 2)(
+    `the extra lease is the holder's, beside a lease of ${takersLeaseS}s`,
+    async () => {
+      await using world = await PostgresWorld.open();
+      using other = await taker(world, { defaultLeaseS: takersLeaseS });
+      const { seq } = await claimed(world);
+      await other.outage(OUTAGE_S);
+      expect(await other.claim()).toEqual([]);
+      expect(await world.row(seq)).toMatchObject({ next_attempt_at: world.now + LEASE_S });
+    },
+  );
 
 rareTest("a worker ends no claim of another worker's kind during the extra lease", async () => {
   await using world = await PostgresWorld.open();

@@ -1,9 +1,9 @@
 /** What `status` says about a server, and that its fixes help. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { TestHome } from "../support/home.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { until } from "../support/workstation.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";

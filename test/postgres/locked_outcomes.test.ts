@@ -1,7 +1,7 @@
 /** A worker never waits for a message that a producer has locked, and settles it later. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { application, errorOf, until } from "../fixtures/library.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { CLAIM, passOptions, request, settlement } from "../support/world.ts";
 
@@ -62,7 +62,7 @@ async function threeRunning(run: keyof typeof RUNS, options = {}) {
 
 const CASES = Object.keys(RUNS).flatMap((run) => Object.keys(CHANGES).map((it) => [run, it]));
 
-test.each(matrix(1, CASES))("%s does not deadlock with %s", async (run, change) => {
+testMatrix(1, CASES)("%s does not deadlock with %s", async (run, change) => {
   await using box = await threeRunning(run);
   await CHANGES[change](box.outbox, box.tx, ["b"]);
   box.endAttempts();

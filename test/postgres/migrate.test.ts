@@ -1,12 +1,12 @@
 /** Who creates an outbox on a server, and how its schema moves forward. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { grant } from "../../src/store/postgres/grants.ts";
 import { prepare } from "../../src/store/postgres/migrate.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
 import { ID, TestHome } from "../support/home.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
 

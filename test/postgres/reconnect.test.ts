@@ -1,6 +1,6 @@
 /** Commands whose server goes away for a while, or takes no writes. */
-import { expect, test } from "bun:test";
-import { rareTest } from "../support/matrix.ts";
+import { expect } from "bun:test";
+import { rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { claiming } from "../support/world.ts";
 import { startListening } from "../cli/listening.ts";

@@ -1,10 +1,10 @@
 /** What a role can do with each right, and that it can do no more. The owner is no superuser. */
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { inProcess } from "../support/in_process.ts";
 import { Workstation } from "../support/workstation.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, uniqueName } from "../fixtures/postgres/database.ts";
-import { matrix } from "../support/matrix.ts";
+import { test, testMatrix } from "../support/matrix.ts";
 
 const schema = await freshSchema("");
 const place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
@@ -27,30 +27,28 @@ await place.enqueue({}); // makes the file into which `move` moves
 const BATCH = `{"kind":"k","deliver_to":"d","ordering_key":"a"}\n`.repeat(2);
 
 // Each line works on what the lines before have left.
-test.each(
-  matrix(5, [
-    ["enqueue --kind k --to d --dedup-key a --ordering-key a", "enqueue run"],
-    ["enqueue --batch -", "enqueue run"],
-    ["revive s --reset-epoch 2000000000", "enqueue run"],
-    ["hold --kind k", "run"],
-    ["ls", "look run"],
-    ["show 1", "look run"],
-    ["status --json", "look run"],
-    ["status", "look run"],
-    ["resume --kind k", "run"],
-    ["cancel 1", "run"],
-    ["retry 1", "run"],
-    ["run --once --dry-run", "run"],
-    ["run --once", "run"],
-    ["enqueue --kind k --to d --now", "run"],
-    ["inbox run 1 -- true", "run"],
-    ["purge 1", "run"],
-    ["purge --status delivered", "run"],
-    ["enqueue --kind k --to e", "enqueue run"],
-    ["move --all --into default", "run"],
-    [`migrate --grant ${stranger} look`, ""],
-  ]),
-)("%s is for: %s", async (line, allowed) => {
+testMatrix(5, [
+  ["enqueue --kind k --to d --dedup-key a --ordering-key a", "enqueue run"],
+  ["enqueue --batch -", "enqueue run"],
+  ["revive s --reset-epoch 2000000000", "enqueue run"],
+  ["hold --kind k", "run"],
+  ["ls", "look run"],
+  ["show 1", "look run"],
+  ["status --json", "look run"],
+  ["status", "look run"],
+  ["resume --kind k", "run"],
+  ["cancel 1", "run"],
+  ["retry 1", "run"],
+  ["run --once --dry-run", "run"],
+  ["run --once", "run"],
+  ["enqueue --kind k --to d --now", "run"],
+  ["inbox run 1 -- true", "run"],
+  ["purge 1", "run"],
+  ["purge --status delivered", "run"],
+  ["enqueue --kind k --to e", "enqueue run"],
+  ["move --all --into default", "run"],
+  [`migrate --grant ${stranger} look`, ""],
+])("%s is for: %s", async (line, allowed) => {
   for (const [right, role] of Object.entries({ nothing: stranger, ...roles })) {
     const env = place.env({ OUTBOX_DB: asUser(role, schema.address) });
     const { code, stdout, stderr } = await inProcess(line.split(" "), {

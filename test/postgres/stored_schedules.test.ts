@@ -1,11 +1,11 @@
 /** Stored schedules beside an application's open transactions, and under each role. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { grant } from "../../src/store/postgres/grants.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, Session } from "../fixtures/postgres/database.ts";
 import { Cron, own } from "../fixtures/store/cron.ts";
 import { schedulesOf } from "../fixtures/store/stored_schedules.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { FAILED } from "../support/world.ts";
 

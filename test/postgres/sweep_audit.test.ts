@@ -1,9 +1,9 @@
 /** Runners that sweep at the same time count in the same audit row. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { until } from "../fixtures/library.ts";
 import { attempt, OPERATOR, sweep } from "../fixtures/store/reading.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 
 const FIVE = JSON.stringify({ delivered: 5, acked: 0, dead_letter: 0, expired: 0, inbox: 0 });

@@ -1,12 +1,12 @@
 /** While many producers are enqueueing, runners poll, and commits do not notify. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Traffic } from "../../src/store/postgres/traffic.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";
 import { handClock } from "../support/basics.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { claiming } from "../support/world.ts";
 

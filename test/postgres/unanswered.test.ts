@@ -1,8 +1,8 @@
 /** A claim commits, but its answer is lost, while the process has a second worker. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { failureOf } from "../fixtures/postgres/connecting.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { claiming } from "../support/world.ts";
 

@@ -1,9 +1,9 @@
 /** The watcher of a server. While it listens, only a notification makes it report a change. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { watchDatabase } from "../../src/store/open.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { admin, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";

@@ -1,10 +1,10 @@
 /** The health of a runner whose only slot is taken by a long job, in virtual time. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { OutboxError } from "../../src/core/errors.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { Link } from "./link.ts";
 import { route, world } from "./world.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const PLAN = { concurrency: 1, defaultRoute: route({ timeoutMs: 7_200_000 }) };
 

@@ -1,5 +1,5 @@
 /** Schedules in virtual time, with crashes, freezes, sleep and a clock that is set back. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 
 import { checkRequest } from "../../src/core/request.ts";
 import { scheduleIn, type ScheduleFields } from "../../src/core/schedule.ts";
@@ -8,7 +8,7 @@ import { fixedZone } from "../../src/core/time_zones.ts";
 import type { Plan } from "../../src/runner/plan.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { type World, world } from "./world.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const PERIOD_S = 20;
 const request = checkRequest({ kind: "ping", deliver_to: "seat-1" });

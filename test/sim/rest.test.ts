@@ -1,9 +1,9 @@
 /** On SQLite, a runner rests between its write transactions, so that others can write too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { SharedConnection } from "../../src/runner/one_off/shared_connection.ts";
 import type { Plan } from "../../src/runner/plan.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { SharedFile } from "./shared_file.ts";
 import { PLAN, route, world } from "./world.ts";
 

@@ -14,6 +14,7 @@ import { scenariosOf } from "./scenario/scenarios.ts";
 import type { Scenario } from "./scenario/actions.ts";
 import { type ThemeName, THEMES } from "./scenario/themes.ts";
 import { player, worlds } from "./scenario/worlds.ts";
+import { scaled } from "../support/long.ts";
 
 setDefaultTimeout(300_000);
 
@@ -21,24 +22,26 @@ const code = await production();
 const themes = Object.keys(THEMES) as ThemeName[];
 const scenarios = scenariosOf();
 
-test("in 500 scenarios no message is lost, late, out of order or unaccounted for, and all work ends", async () => {
+test("in random scenarios no message is lost, late, out of order or unaccounted for, and all work ends", async () => {
   const theme = themes.filter((name) => !(name in OWN_WORLDS));
-  const { failure } = await worlds(code, { count: 500, seed: 20_261_129, theme, shorten: true });
+  const { failure } = await worlds(code, {
+    count: scaled(500),
+    seed: 20_261_129,
+    theme,
+    shorten: true,
+  });
   expect(failure?.text ?? null).toBeNull();
 });
 
-test.each(Object.entries(OWN_WORLDS))(
-  "the same holds for the theme %s in %d scenarios",
-  async (name, count) => {
-    const { failure } = await worlds(code, {
-      count,
-      seed: SEED,
-      theme: name as ThemeName,
-      shorten: true,
-    });
-    expect(failure?.text ?? null).toBeNull();
-  },
-);
+test.each(Object.entries(OWN_WORLDS))("the same holds for the theme %s", async (name, count) => {
+  const { failure } = await worlds(code, {
+    count: scaled(count),
+    seed: SEED,
+    theme: name as ThemeName,
+    shorten: true,
+  });
+  expect(failure?.text ?? null).toBeNull();
+});
 
 test("a scenario is deterministic, down to the last transition", async () => {
   const some = await fc.sample(scenarios, { numRuns: 6, seed: 7 });

@@ -3,7 +3,7 @@
  * schema, and continue where they stopped.
  */
 import { Database } from "bun:sqlite";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Dispatch } from "../../src/core/dispatch.ts";
@@ -19,7 +19,7 @@ import { openOptions } from "../fixtures/store/open_options.ts";
 import { POLICY, row, scratch, T0, take } from "../support/basics.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
 import { installRevision } from "../fixtures/revisions.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 const RELEASES = join(import.meta.dir, "..", "fixtures", "releases");
 /** A time after all times in these files. */

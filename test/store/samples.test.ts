@@ -1,5 +1,5 @@
 /** What happened in the last hour, day and week, with several readers and clocks that jump. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import * as fc from "fast-check";
 import type { Outcome } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";
@@ -9,7 +9,8 @@ import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
 import { OutboxClient } from "../../src/index.ts";
 import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../support/basics.ts";
-import { rareTest, scaled } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
+import { scaled } from "../support/long.ts";
 
 const REPORT = { exit: 0, signal: null, durationMs: 1, head: "", tail: "" };
 const OK: Outcome = { kind: "ok", report: REPORT };

@@ -1,9 +1,9 @@
 /** `migrate` as the check of a restored file, and the locks of read-only handles. */
 import { Database } from "bun:sqlite";
-import { expect, spyOn, test } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { openReadOnly } from "../../src/store/sqlite/connection.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 import { scratch, T0 } from "../support/basics.ts";

@@ -1,29 +1,42 @@
 /**
- * Shortens large tests for `npm test`. A test file that imports this module also runs in
- * `npm run test:slow`, and there, as under a plain `bun test`, it runs whole.
+ * Divides the tests of a file between two suites, so that each test runs once: `npm test` gets the
+ * ordinary cases, and `npm run test:slow` the rare ones. A plain `bun test` runs them all.
  */
-import { test } from "bun:test";
+import { test as declare } from "bun:test";
 
-const IS_QUICK = process.env["TEST_GROUP"] === "quick";
+const WANTED = process.env["TEST_CASES"];
 
-/** Returns the rows of a matrix. `npm test` gets only the first few, so put ordinary cases first. */
-export function matrix<Row>(few: number, rows: readonly Row[]): Row[] {
-  return rows.slice(0, IS_QUICK ? few : undefined);
+/** Declares an ordinary case. It also has `each` and `concurrent`. */
+export const test = WANTED === "rare" ? declaringNothing() : declare;
+
+/** Declares a rare or costly case of a feature whose ordinary case is a `test`. */
+export const rareTest = WANTED === "ordinary" ? declaringNothing() : declare;
+
+/** Returns `test` or `rareTest`, for a loop or a `describe.each` whose rounds differ. */
+export function ordinaryIf(isOrdinary: boolean): typeof declare {
+  return isOrdinary ? test : rareTest;
 }
 
-/** Returns a number of random runs or of messages. `npm test` gets a tenth. */
-export function scaled(count: number): number {
-  return IS_QUICK ? Math.ceil(count / 10) : count;
+/** Like `test.each`. The first few rows are the ordinary cases, and the others are rare. */
+export const testMatrix = ((few: number, rows: readonly unknown[]) =>
+  (...declaration: Parameters<ReturnType<typeof declare.each>>): void => {
+    test.each(rows.slice(0, few))(...declaration);
+    rareTest.each(rows.slice(few))(...declaration);
+  }) as TestMatrix;
+
+interface TestMatrix {
+  <Row extends readonly unknown[]>(few: number, rows: readonly Row[]): Declare<Row>;
+  <Row>(few: number, rows: readonly Row[]): Declare<[Row]>;
 }
 
-/**
- * Declares a test that `npm test` leaves to `test:slow`: a rare or costly case of a feature whose
- * ordinary case is a plain `test`. It also has `each` and `concurrent`.
- */
-export const rareTest = IS_QUICK ? declaringNothing() : test;
+type Declare<Arguments extends readonly unknown[]> = (
+  title: string,
+  body: (...row: Arguments) => unknown,
+  timeoutMs?: number,
+) => void;
 
-function declaringNothing(): typeof test {
+function declaringNothing(): typeof declare {
   const ignore = (): void => {};
   const each = () => ignore;
-  return Object.assign(ignore, { each, concurrent: ignore }) as unknown as typeof test;
+  return Object.assign(ignore, { each, concurrent: ignore }) as unknown as typeof declare;
 }

@@ -5,6 +5,7 @@ import { times } from "../fixtures/store/guards.ts";
 import { forEachEngine } from "../support/engines.ts";
 import type { World } from "../support/world.ts";
 import { play, type Start, type Stream, type Traffic, type Worker } from "./traffic.ts";
+import { scaled } from "../support/long.ts";
 
 /** In a round, as many messages start as there are destinations, or as the workers can claim. */
 const ROUNDS = 3;
@@ -106,7 +107,7 @@ const SETUP = fc.record({
 });
 const SETUPS = await fc.sample(SETUP, {
   seed: Number(process.env["TEST_SEED"] ?? 1),
-  numRuns: Number(process.env["TEST_SEEDS"] ?? 12),
+  numRuns: Number(process.env["TEST_SEEDS"] ?? scaled(12)),
   plugins: [fc.unbiased()],
 });
 

@@ -2,7 +2,7 @@
  * With the default settings, a message that always gets 400 delays no other, and one that always
  * gets 500 delays others by a cooldown at most.
  */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { Context } from "../../src/app/context.ts";
 import { runnerPlan } from "../../src/app/delivery/plan.ts";
 import type { Dispatch } from "../../src/core/dispatch.ts";
@@ -17,7 +17,7 @@ import { outcomeOf } from "../../src/transport/http/response.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import { times } from "../fixtures/store/guards.ts";
 import { forEachEngine } from "../support/engines.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../support/matrix.ts";
 import { REPORT, type World } from "../support/world.ts";
 import { virtualHost } from "./virtual_host.ts";
 
@@ -132,7 +132,7 @@ forEachEngine((open) => {
       },
     );
 
-    test.each(matrix(1, [6, 49]))("%i messages that get 400 delay no other", async (atFirst) => {
+    testMatrix(1, [6, 49])("%i messages that get 400 delay no other", async (atFirst) => {
       await using world = await open();
       const laterAt = [1.25, 2.25, opened];
       const story = { minutes: 21, atFirst, isRefused: isFirst, laterAt };

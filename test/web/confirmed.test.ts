@@ -1,7 +1,7 @@
 /** A confirmed change applies to the messages that its preview has counted, and to no others. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { ENGINES, homeOn, later } from "../support/engine_home.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { Serving } from "./serving.ts";
 
 const THREE = [{}, {}, {}];

@@ -1,8 +1,8 @@
 /** When open pages are asked to load again. */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { GAP_MS, MAX_LISTENERS } from "../../src/web/events.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { Serving } from "./serving.ts";

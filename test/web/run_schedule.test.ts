@@ -1,7 +1,7 @@
 /** "Run now" enqueues the message of a schedule once, under the rules of every other change. */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
-import { rareTest } from "../support/matrix.ts";
+import { expect } from "bun:test";
+import { rareTest, test } from "../support/matrix.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";

@@ -1,8 +1,8 @@
 /** The dashboard's links and changes, if there are several sources. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { twoSources } from "../fixtures/two_sources.ts";
 import { ENGINES } from "../support/engine_home.ts";
-import { matrix, rareTest } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test, testMatrix } from "../support/matrix.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
@@ -29,14 +29,14 @@ test("a destination that fails in two sources counts once", async () => {
   expect(await home.runLine("status", { code: "any" })).toContain("open for 2 destinations");
 });
 
-describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
-  test.each(
-    matrix(1, [
-      "verb=purge&tenant-id=acme",
-      "verb=cancel&user-id=42&status=pending",
-      "verb=purge&tenant-id=acme&status=pending",
-    ]),
-  )("%s in one source is not done until no other has matches", async (query) => {
+describe.each(ENGINES)("with a second source on %s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
+  testMatrix(engine === "sqlite" ? 1 : 0, [
+    "verb=purge&tenant-id=acme",
+    "verb=cancel&user-id=42&status=pending",
+    "verb=purge&tenant-id=acme&status=pending",
+  ])("%s in one source is not done until no other has matches", async (query) => {
     await using place = await twoSources(engine);
     await using web = await Serving.start(place.home);
     const left = expect.stringMatching(/^In shop: 1 matching message/);
@@ -66,31 +66,27 @@ describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
   });
 });
 
-test.each(
-  matrix(1, [
-    "verb=cancel&status=pending&to=me&source=default",
-    "verb=retry&status=pending&tenant-id=acme&source=default",
-    "verb=purge&tenant-id=acme",
-  ]),
-)("%s is done, whatever another source has", async (query) => {
+testMatrix(1, [
+  "verb=cancel&status=pending&to=me&source=default",
+  "verb=retry&status=pending&tenant-id=acme&source=default",
+  "verb=purge&tenant-id=acme",
+])("%s is done, whatever another source has", async (query) => {
   await using place = await twoSources();
   await using web = await Serving.start(place.home);
   expect(await web.change(await web.preview(query))).toMatchObject({ isDone: true });
 });
 
-test.each(
-  matrix(1, [
-    ["verb=hold&to=me", "missing", false],
-    ["verb=hold&to=me", "damaged", false],
-    ["verb=hold&to=me", "misconfigured", false],
-    ["verb=hold&to=me&source=shop", "damaged", true],
-    ["verb=purge&user-id=42", "damaged", false],
-    ["verb=purge&user-id=42", "misconfigured", false],
-    ["verb=purge&user-id=42", "missing", true],
-    ["verb=cancel&to=me", "damaged", false],
-    ["verb=retry&status=pending", "damaged", true],
-  ] as const),
-)("%s beside a %s source is done: %p", async (query, state, isDone) => {
+testMatrix(1, [
+  ["verb=hold&to=me", "missing", false],
+  ["verb=hold&to=me", "damaged", false],
+  ["verb=hold&to=me", "misconfigured", false],
+  ["verb=hold&to=me&source=shop", "damaged", true],
+  ["verb=purge&user-id=42", "damaged", false],
+  ["verb=purge&user-id=42", "misconfigured", false],
+  ["verb=purge&user-id=42", "missing", true],
+  ["verb=cancel&to=me", "damaged", false],
+  ["verb=retry&status=pending", "damaged", true],
+] as const)("%s beside a %s source is done: %p", async (query, state, isDone) => {
   await using place = await twoSources();
   await place.addTeam(state);
   await using web = await Serving.start(place.home);

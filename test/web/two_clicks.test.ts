@@ -1,9 +1,9 @@
 /** What goes wrong at night has its reason and its fix within two clicks of the overview. */
-import { expect, spyOn, test } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import fs from "node:fs";
 import { build, NOW, type State, STATES } from "../cli/states.ts";
 import { Looking, STOPPED } from "./looking.ts";
-import { rareTest } from "../support/matrix.ts";
+import { rareTest, test } from "../support/matrix.ts";
 
 /** Returns each explanation that a person finds, with its commands, as one line. */
 async function found(page: Looking): Promise<string> {

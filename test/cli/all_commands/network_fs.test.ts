@@ -1,9 +1,9 @@
 /** `--allow-network-fs`. The file system of the test's home is reported as NFS. */
-import { afterAll, expect, spyOn, test } from "bun:test";
+import { afterAll, expect, spyOn } from "bun:test";
 import * as fs from "node:fs";
 import * as macos from "../../../src/platform/macos.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const FLAG = "--allow-network-fs";

@@ -1,20 +1,18 @@
 /** A cancel or an erasure changes one source, and fails while another one has matches. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { twoSources } from "../../fixtures/two_sources.ts";
 import { ENGINES } from "../../support/engine_home.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 
-describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
-  test.each(
-    matrix(2, [
-      "purge --user-id 42",
-      "cancel --to me",
-      "cancel --all --dry-run",
-      "purge --tenant-id acme --kind note",
-      "purge --to me",
-      "purge --to me --status pending",
-    ]),
-  )("%s exits 1, and its JSON names the source that it leaves", async (line) => {
+describe.each(ENGINES)("with a second source on %s", (engine) => {
+  testMatrix(engine === "sqlite" ? 2 : 0, [
+    "purge --user-id 42",
+    "cancel --to me",
+    "cancel --all --dry-run",
+    "purge --tenant-id acme --kind note",
+    "purge --to me",
+    "purge --to me --status pending",
+  ])("%s exits 1, and its JSON names the source that it leaves", async (line) => {
     await using place = await twoSources(engine);
     const { home } = place;
     expect(
@@ -35,7 +33,7 @@ test("an erasure succeeds with --source or --db, and once no other source matche
   expect(result).not.toHaveProperty("other_sources");
 });
 
-test.each(matrix(1, ["retry --status pending", "purge --status pending --kind note"]))(
+testMatrix(1, ["retry --status pending", "purge --status pending --kind note"])(
   "%s only mentions the matches in other sources",
   async (line) => {
     await using place = await twoSources();

@@ -1,11 +1,11 @@
 /** Hosting providers offer psql commands and connection strings, which name no SQLite file. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { readdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Result } from "../../support/home.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { Workstation } from "../../support/workstation.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "a", "--to", "me", "--quiet"];
 const DISPATCH = { notify_template: ["true"] };
@@ -47,7 +47,7 @@ const PASTED = [
   "user=app host=db",
 ];
 
-test.each(matrix(4, PASTED))("%s is refused, and creates nothing", async (text) => {
+testMatrix(4, PASTED)("%s is refused, and creates nothing", async (text) => {
   using host = new Workstation().settings({ dispatch: DISPATCH });
   const files = () => new Set(readdirSync(host.home, { recursive: true }));
   const before = files();

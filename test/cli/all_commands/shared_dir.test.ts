@@ -1,9 +1,9 @@
 /** `--allow-shared-dir` and its variable reach the commands that outbox starts or suggests. */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { chmodSync, mkdirSync } from "node:fs";
 import { BINARY, ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const FLAG = "--allow-shared-dir";

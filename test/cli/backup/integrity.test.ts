@@ -1,12 +1,12 @@
 /** Damage to the file or to outbox's tables stops `backup` and `restore`, and nothing else does. */
 import { Database } from "bun:sqlite";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { faultOfFile } from "../../../src/store/sqlite/file/damage.ts";
 import { RESTORE, RESTORED, runSql } from "../../fixtures/restore.ts";
 import { Workstation } from "../../support/workstation.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../../support/matrix.ts";
 
 const PAGE = 4096;
 /** More rows than SQLite reports findings. */
@@ -123,7 +123,9 @@ async function expectRefused(place: Workstation): Promise<void> {
   await place.runInProcess(RESTORE, { code: 65, stderr: /damaged/ });
 }
 
-describe.each(matrix(2, Object.entries(APPLICATIONS)))("an application with %s", (_, sql) => {
+describe.each(Object.entries(APPLICATIONS))("an application with %s", (name, sql) => {
+  const test = ordinaryIf(Object.keys(APPLICATIONS).indexOf(name) < 2);
+
   test("is backed up and restored", async () => {
     using place = await withApplication(sql);
     await expectAccepted(place);
@@ -136,7 +138,7 @@ describe.each(matrix(2, Object.entries(APPLICATIONS)))("an application with %s",
   });
 });
 
-describe.each(matrix(1, Object.entries(ON_OUR_TABLES)))("on an outbox table, %s", (_, sql) => {
+describe.each(Object.entries(ON_OUR_TABLES))("on an outbox table, %s", (_, sql) => {
   rareTest.each(["SELECT 1", "CREATE TABLE orders (a, b AS ({hex|own}(a)))"])(
     "is no damage (%s)",
     async (more) => {

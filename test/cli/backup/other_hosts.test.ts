@@ -1,7 +1,7 @@
 /** `restore` lists the overdue alerts that a backup brings along from other hosts. */
-import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { afterEach, expect, mock, spyOn } from "bun:test";
 import { hostName } from "../../../src/platform/host.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 afterEach(() => mock.restore());

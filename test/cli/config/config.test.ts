@@ -1,10 +1,10 @@
 /** The commands for settings: init and config check, show, path and schema. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { settingsSchema } from "../../../src/settings/json_schema.ts";
 import { type Expected, TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 /** Writes a settings file that outbox trusts, and returns its path. */
 function settings(place: TestHome, text: string): string {

@@ -1,6 +1,6 @@
 /** A loss raises an alert without any setting for that, if the alert can reach the user. */
-import { expect, test } from "bun:test";
-import { rareTest } from "../../support/matrix.ts";
+import { expect } from "bun:test";
+import { rareTest, test } from "../../support/matrix.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
 
 const ME = { defaults: { to: "me" } };

@@ -1,5 +1,5 @@
 /** `config route` takes a service's values, and saves its recipe and its secrets. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import {
   chmodSync,
   existsSync,
@@ -20,7 +20,7 @@ import { RECIPES } from "../../../src/settings/recipes.ts";
 import { hasExampleRoute } from "../../../src/settings/skeleton.ts";
 import { sampleOf, SAMPLES } from "../../recipes/services.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const LOCK = `${import.meta.dir}/../../../src/app/setup/settings_lock.ts`;

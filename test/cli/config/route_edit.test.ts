@@ -1,5 +1,5 @@
 /** `config route` changes one route of any settings file, and keeps the rest as it is. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
 import { loadSettings } from "../../../src/settings/mistakes.ts";
@@ -7,7 +7,7 @@ import { RECIPES } from "../../../src/settings/recipes.ts";
 import { hasExampleRoute, skeleton } from "../../../src/settings/skeleton.ts";
 import { initSettings } from "../../compatibility/init_settings.ts";
 import { sampleOf } from "../../recipes/services.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const OWN = { notify_template: ["true"] };
@@ -61,7 +61,7 @@ const CASES = FILES.flatMap((file, at) =>
     .map((layout) => ({ ...file, layout })),
 );
 
-rareTest.each(matrix(4, CASES))("$name, $layout", async ({ text: plain, layout }) => {
+rareTest.each(CASES)("$name, $layout", async ({ text: plain, layout }) => {
   const text = LAYOUTS[layout]?.(plain) ?? "";
   using home = new Workstation().settingsText(text);
   const [before, pings] = [settingsOf(home), await pingValues(home)];

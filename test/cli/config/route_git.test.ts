@@ -1,7 +1,7 @@
 /** `config route` keeps the secrets that it saves out of Git. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const NTFY = ["config", "route", "ntfy", "https://ntfy.example/SECRET"];

@@ -1,9 +1,9 @@
 /** On a terminal, `config route` asks for its values, and the keys of job control work as usual. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { existsSync } from "node:fs";
 import { ASKED, converse, READY } from "../../support/converse.ts";
 import { BINARY } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const [CTRL_C, CTRL_D, CTRL_Z] = ["\x03", "\x04", "\x1a"];

@@ -1,9 +1,9 @@
 /** `config route` says what would lose a message or expose a secret. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { CRONTAB } from "../../docs/reader.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
 const NTFY = "config route ntfy https://ntfy.example/SECRET";

@@ -1,9 +1,9 @@
 /** Settings that could send messages to another database than the user meant. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const DIRECTORY = ".config/outbox";
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "me"];

@@ -1,10 +1,10 @@
 /** `config show` looks for retention periods in the database, and never changes or needs it. */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const RELEASES = join(import.meta.dir, "../../fixtures/releases");
 

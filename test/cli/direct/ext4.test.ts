@@ -1,8 +1,8 @@
 /** Full and failed disks. Their figures were recorded from loop devices, which CI need not have. */
-import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { afterEach, expect, mock, spyOn } from "bun:test";
 import { isFull, isReadOnly } from "../../../src/platform/files.ts";
 import { nodeFs } from "../../../src/platform/system.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Phone } from "./phone.ts";
 
 const EXT4 = { type: 0xef53, files: 4_096, ffree: 4_000 };

@@ -1,10 +1,10 @@
 /** A job's failure reaches the phone although the database cannot store it. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { freePort } from "../../fixtures/postgres/server.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { DAY, HOUR, minutes, Phone, ROUTE } from "./phone.ts";
 
 setDefaultTimeout(120_000);

@@ -1,12 +1,12 @@
 /** With `runner_error`, the phone hears of a runner that cannot work. */
 import { Database } from "bun:sqlite";
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { admin, freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { until } from "../../support/workstation.ts";
 import { ALERTS, DAY, HOUR, minutes, Phone, ROUTE } from "./phone.ts";
 

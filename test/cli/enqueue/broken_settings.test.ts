@@ -1,7 +1,7 @@
 /** A mistake in the settings loses no message, unless it could go to the wrong database. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const SOUND = "dispatch:\n  notify_template: [/bin/true]\n  retry_for: 3d\ndefaults: { to: me }\n";

@@ -1,7 +1,7 @@
 /** `enqueue` with a dedup key whose first message has ended. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const ASK = ["enqueue", "--kind", "backup", "--to", "me", "--dedup-key", "backup:today"];

@@ -1,9 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inProcess } from "../../support/in_process.ts";
 import { ID, TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const TO = ["--kind", "k", "--to", "d"];
 const envelope = (row: Record<string, unknown> | undefined) =>

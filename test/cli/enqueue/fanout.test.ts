@@ -1,5 +1,5 @@
 /** `enqueue` with a repeated `--to`, on both engines. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";

@@ -1,8 +1,8 @@
 /** After a typo, producers take the database and `defaults` from the last valid settings. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const REST = `defaults: { kind: memo, to: ops }

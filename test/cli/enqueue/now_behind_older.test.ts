@@ -1,8 +1,8 @@
 /** `enqueue --now` replaces a message whose command is still running. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

@@ -1,7 +1,7 @@
 /** What the reader of alerts gets when `--now` or `exec` loses a message before any runner has run. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { matrix } from "../../support/matrix.ts";
+import { testMatrix } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const writing = (file: string) => ({
@@ -28,23 +28,24 @@ function settings(database: string | undefined, fallbackIn: "dispatch" | "route"
 }
 
 describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
-  test.each(
-    matrix(2, [
-      ["exec --name backup --to ops -- false", "dispatch", '"backup failed") to ops', 1],
-      ["enqueue --now --title Hello --text hi", "dispatch", '"Hello") to me', 1],
-      ["enqueue --now --to acme --title Invoice --text hi", "route", "note) to acme", 1],
-      ["enqueue --now --to me --to ops --text hi", "dispatch", "note) to me", 2],
-    ] as const),
-  )("%s gets its alert and its copy from the first run", async (line, where, named, copies) => {
-    await using schema = engine === "SQLite" ? null : await reusedSchema();
-    using home = new Workstation().settings(settings(schema?.address, where));
-    await home.runUnchecked(line.split(" "));
-    await home.runLine("run --once");
+  testMatrix(2, [
+    ["exec --name backup --to ops -- false", "dispatch", '"backup failed") to ops', 1],
+    ["enqueue --now --title Hello --text hi", "dispatch", '"Hello") to me', 1],
+    ["enqueue --now --to acme --title Invoice --text hi", "route", "note) to acme", 1],
+    ["enqueue --now --to me --to ops --text hi", "dispatch", "note) to me", 2],
+  ] as const)(
+    "%s gets its alert and its copy from the first run",
+    async (line, where, named, copies) => {
+      await using schema = engine === "SQLite" ? null : await reusedSchema();
+      using home = new Workstation().settings(settings(schema?.address, where));
+      await home.runUnchecked(line.split(" "));
+      await home.runLine("run --once");
 
-    expect(home.lines("alerts")).toEqual([
-      `A message was dead-lettered | Message 1 (${named} was dead-lettered: ` +
-        "permanently rejected. Details: outbox show 1",
-    ]);
-    expect(home.lines("sms").filter((each) => each.includes(" | "))).toHaveLength(copies);
-  });
+      expect(home.lines("alerts")).toEqual([
+        `A message was dead-lettered | Message 1 (${named} was dead-lettered: ` +
+          "permanently rejected. Details: outbox show 1",
+      ]);
+      expect(home.lines("sms").filter((each) => each.includes(" | "))).toHaveLength(copies);
+    },
+  );
 });

@@ -2,10 +2,10 @@
  * The origin of a message, with the built program: where it comes from, who gets it, and that a
  * command passes it on.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { join } from "node:path";
 import { BINARY, ID } from "../../support/home.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const TO = ["enqueue", "--kind", "k", "--to", "d"];
@@ -74,20 +74,18 @@ const PROGRAM = `import { Database } from "bun:sqlite";
   const db = new Database(process.env.OUTBOX_DB);
   new OutboxClient(db).enqueue(db, "second", {}, { deliver_to: "d" });`;
 
-test.each(
-  matrix(2, [
-    [`${SECOND} --tenant-id globex`, GLOBEX],
-    [`${SECOND} --tenant-id acme`, FROM_FLAGS],
-    [`${SECOND} --tenant-id globex --user-id u-1`, { ...GLOBEX, user_id: "u-1" }],
-    [`echo '{"tenant_id":"globex"}' | ${SECOND} --batch -`, GLOBEX],
-    [`${AS_GLOBEX} ${SECOND}`, GLOBEX],
-    [`${AS_GLOBEX} ${SECOND} --tenant-id acme`, FROM_FLAGS],
-    [`${AS_GLOBEX} OUTBOX_USER_ID=u-2 ${SECOND}`, { ...GLOBEX, user_id: "u-2" }],
-    [`${AS_GLOBEX} ${OUTBOX} revive seat --reset-in 1h`, GLOBEX],
-    [`${AS_GLOBEX} ${OUTBOX} exec --kind second --to d -- false`, GLOBEX],
-    [`${AS_GLOBEX} "${process.execPath}" -e '${PROGRAM}'`, GLOBEX],
-  ]),
-)("a user and roles are inherited only within their tenant: %#", async (script, origin) => {
+testMatrix(2, [
+  [`${SECOND} --tenant-id globex`, GLOBEX],
+  [`${SECOND} --tenant-id acme`, FROM_FLAGS],
+  [`${SECOND} --tenant-id globex --user-id u-1`, { ...GLOBEX, user_id: "u-1" }],
+  [`echo '{"tenant_id":"globex"}' | ${SECOND} --batch -`, GLOBEX],
+  [`${AS_GLOBEX} ${SECOND}`, GLOBEX],
+  [`${AS_GLOBEX} ${SECOND} --tenant-id acme`, FROM_FLAGS],
+  [`${AS_GLOBEX} OUTBOX_USER_ID=u-2 ${SECOND}`, { ...GLOBEX, user_id: "u-2" }],
+  [`${AS_GLOBEX} ${OUTBOX} revive seat --reset-in 1h`, GLOBEX],
+  [`${AS_GLOBEX} ${OUTBOX} exec --kind second --to d -- false`, GLOBEX],
+  [`${AS_GLOBEX} "${process.execPath}" -e '${PROGRAM}'`, GLOBEX],
+])("a user and roles are inherited only within their tenant: %#", async (script, origin) => {
   const routes = { first: { notify_template: sh(`${script}; exit 0`) } };
   using place = new Workstation().settings({ dispatch: { notify_template: ["true"], routes } });
   await place.runLine(`enqueue --kind first --to d --now ${FLAGS.join(" ")}`);

@@ -1,11 +1,11 @@
 /** Input that `enqueue` refuses because of its size or its expiry, and the titles of a batch. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync } from "node:fs";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
 import { T0 } from "../../support/basics.ts";
 import { clockAt } from "../../support/clocks.ts";
 import { ioIn } from "../../support/in_process.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--quiet"];
@@ -13,7 +13,7 @@ const BATCH = [...ENQUEUE, "--batch", "-"];
 const YEAR_2000 = 946_684_800;
 const MIB = 1_048_576;
 
-test.each(matrix(1, ["3600", "0", "@60", "1970-06-01", "86400000", String(YEAR_2000 - 1)]))(
+testMatrix(1, ["3600", "0", "@60", "1970-06-01", "86400000", String(YEAR_2000 - 1)])(
   "--expires-at %s is refused, without a warning",
   async (time) => {
     using home = new Workstation();
@@ -43,15 +43,13 @@ rareTest.each([
   expect(home.rows()).toMatchObject([{ expires_at }]);
 });
 
-test.each(
-  matrix(1, [
-    [{ title: "Disk", text: "full" }, [], { text: "full", title: "Disk" }],
-    [{ title: "Disk" }, [], { text: "", title: "Disk" }],
-    [{ title: "Disk" }, ["--text", "flag"], { text: "flag", title: "Disk" }],
-    [{ title: "Disk", text: "own" }, ["--body", "{}"], { text: "own", title: "Disk" }],
-    [{ title: "", text: "full" }, [], { text: "full" }],
-  ]),
-)("a batch takes %j with the flags %j", async (line, flags, body) => {
+testMatrix(1, [
+  [{ title: "Disk", text: "full" }, [], { text: "full", title: "Disk" }],
+  [{ title: "Disk" }, [], { text: "", title: "Disk" }],
+  [{ title: "Disk" }, ["--text", "flag"], { text: "flag", title: "Disk" }],
+  [{ title: "Disk", text: "own" }, ["--body", "{}"], { text: "own", title: "Disk" }],
+  [{ title: "", text: "full" }, [], { text: "full" }],
+])("a batch takes %j with the flags %j", async (line, flags, body) => {
   using home = new Workstation();
   await home.runInProcess([...BATCH, ...flags], {}, { stdin: JSON.stringify(line) });
   expect(JSON.parse(home.row(1).payload).body).toEqual(body);
@@ -67,16 +65,14 @@ rareTest.each([
   await home.runInProcess([...BATCH, ...flags], { code: 65, stderr }, { stdin });
 });
 
-test.each(
-  matrix(1, [
-    ["on a line", '{}\n{"body":{"rows":[', "{},", "line 2"],
-    ["in an array", '[{},{"body":{"rows":[', "{},", "line 1, item 2"],
-    ["pretty-printed", '{\n  "body": {\n  "rows": [', "\n    {},", "line 1"],
-    ["with a long text", '{"text":"', "x", "line 1"],
-    ["with many escapes", '{"text":"', "\\u00e9", "line 1"],
-    ["with many line breaks", '{"text":"\\', "\n", "line 1"],
-  ]),
-)("an endless object %s is refused by its size", async (_, start, part, position) => {
+testMatrix(1, [
+  ["on a line", '{}\n{"body":{"rows":[', "{},", "line 2"],
+  ["in an array", '[{},{"body":{"rows":[', "{},", "line 1, item 2"],
+  ["pretty-printed", '{\n  "body": {\n  "rows": [', "\n    {},", "line 1"],
+  ["with a long text", '{"text":"', "x", "line 1"],
+  ["with many escapes", '{"text":"', "\\u00e9", "line 1"],
+  ["with many line breaks", '{"text":"\\', "\n", "line 1"],
+])("an endless object %s is refused by its size", async (_, start, part, position) => {
   using home = new Workstation();
   const piece = Buffer.from(part.repeat(10_000));
   const said: string[] = [];

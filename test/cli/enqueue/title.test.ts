@@ -1,6 +1,6 @@
 /** `--title` sets the body's title, and `{title}` sends it. */
-import { describe, expect, test } from "bun:test";
-import { rareTest } from "../../support/matrix.ts";
+import { describe, expect } from "bun:test";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 /** Appends each argument and then the body to `got`. */

@@ -3,11 +3,11 @@
  * another command, and never touches that stdin. test/system/unread_stdin.test.ts has other shells,
  * cron and sshd.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { BINARY } from "../../support/home.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { ALARM, expectOutcome, NOT_READ, pipeline, slowPipeline } from "./stdin.ts";
 
 function station(routes: object = {}) {
@@ -33,17 +33,15 @@ const REFUSED = IS_LINUX ? "refused" : "warned";
 /** A program that stays the parent of its command. */
 const WRAPPER = IS_LINUX ? "timeout 60" : "/usr/bin/time -o /dev/null";
 
-test.each(
-  matrix(3, [
-    ["--kind any --to me --title Disk", REFUSED],
-    ["--kind any --to me --text ''", "stored"],
-    ["--kind envelope --to me", REFUSED],
-    ["--kind any --to me --now", REFUSED],
-    ["--kind elsewhere --to me", REFUSED],
-    ["--kind hook --to me", REFUSED],
-    ["--kind any --to me --body {}", "stored"],
-  ]),
-)("enqueue %s at the end of a pipeline is %s", async (flags, outcome) => {
+testMatrix(3, [
+  ["--kind any --to me --title Disk", REFUSED],
+  ["--kind any --to me --text ''", "stored"],
+  ["--kind envelope --to me", REFUSED],
+  ["--kind any --to me --now", REFUSED],
+  ["--kind elsewhere --to me", REFUSED],
+  ["--kind hook --to me", REFUSED],
+  ["--kind any --to me --body {}", "stored"],
+])("enqueue %s at the end of a pipeline is %s", async (flags, outcome) => {
   using home = station();
   expectOutcome(home, await home.sh(pipeline(`outbox enqueue --quiet ${flags}`)), outcome);
 });
@@ -114,13 +112,11 @@ rareTest("the message of a program that feeds stdin is stored with a warning", a
   expectOutcome(home, result, "warned");
 });
 
-test.each(
-  matrix(1, [
-    ["its own stdin", ALARM, "stored"],
-    ["its own stdin through inbox run", `outbox inbox run -- ${ALARM}`, "stored"],
-    ["a pipeline", pipeline(ALARM), REFUSED],
-  ]),
-)("in a delivery command, enqueue with %s", async (_, script, outcome) => {
+testMatrix(1, [
+  ["its own stdin", ALARM, "stored"],
+  ["its own stdin through inbox run", `outbox inbox run -- ${ALARM}`, "stored"],
+  ["a pipeline", pipeline(ALARM), REFUSED],
+])("in a delivery command, enqueue with %s", async (_, script, outcome) => {
   const line = `{ ${script.replaceAll("outbox ", `"${BINARY}" `)}; } 2> said; echo $? > code`;
   using home = station({ first: { notify_template: sh(line) } });
   await home.runLine("enqueue --kind first --to me --now");
@@ -138,13 +134,11 @@ rareTest.each([
   expect(existsSync(home.database)).toBe(code === 0);
 });
 
-test.each(
-  matrix(1, [
-    ["--text-file", "rest", { text: "rest" }],
-    ["--body-file", '{"n":1}', { n: 1 }],
-    ["--batch", '{"body":{"n":1}}', { n: 1 }],
-  ]),
-)("%s - reads a redirected file from its current offset", async (flag, rest, body) => {
+testMatrix(1, [
+  ["--text-file", "rest", { text: "rest" }],
+  ["--body-file", '{"n":1}', { n: 1 }],
+  ["--batch", '{"body":{"n":1}}', { n: 1 }],
+])("%s - reads a redirected file from its current offset", async (flag, rest, body) => {
   using home = station();
   writeFileSync(home.file("in"), `header\n${rest}`);
   const enqueue = `outbox enqueue --quiet --kind any --to me ${flag} -`;

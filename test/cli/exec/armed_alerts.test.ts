@@ -1,6 +1,6 @@
 /** Until it is due, the overdue alert belongs to its job. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { rareTest } from "../../support/matrix.ts";
+import { describe, expect, setDefaultTimeout } from "bun:test";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Serving } from "../../web/serving.ts";
 import { DAY, HOUR, monitored } from "./monitored.ts";
 

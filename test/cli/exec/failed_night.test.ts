@@ -1,7 +1,7 @@
 /** What the overdue alert says after a failed run, and the guide's recipe for weekdays. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { readFileSync, rmSync } from "node:fs";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { DAY, HOUR, monitored } from "./monitored.ts";
 
 type Job = Awaited<ReturnType<typeof monitored>>;

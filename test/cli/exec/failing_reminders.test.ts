@@ -1,10 +1,10 @@
 /** A job keeps failing, and so does the route of its reports, which replace each other. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../../fixtures/postgres/database.ts";
 import { ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { monitored } from "./monitored.ts";
 

@@ -1,9 +1,9 @@
 /** Which jobs belong to a machine whose name changes. `test/system` renames real hosts. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { findHost, rememberHost } from "../../../src/jobs/host.ts";
 import { ioIn } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { DAY, monitored } from "./monitored.ts";
 

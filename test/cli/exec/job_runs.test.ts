@@ -1,6 +1,6 @@
 /** `outbox jobs NAME`, and what the list of jobs learns from their databases. */
-import { describe, expect, test } from "bun:test";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { describe, expect } from "bun:test";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import type { Workstation } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored } from "./monitored.ts";
 
@@ -52,7 +52,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 });
 
-test.each(matrix(1, [12 * HOUR, DAY]))(
+testMatrix(1, [12 * HOUR, DAY])(
   "two failed nights show three weeks later, with a run every %d seconds",
   async (gapS) => {
     await using job = await monitored("SQLite");

@@ -1,9 +1,9 @@
 /** `outbox jobs`, and the jobs in `status`. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { jobKeys } from "../../../src/jobs/job.ts";
 import { hostName } from "../../../src/platform/host.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { Serving } from "../../web/serving.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
@@ -141,7 +141,7 @@ test("without --overdue, a failure counts for 7 days and is listed for 90", asyn
   ]);
 });
 
-rareTest.each(matrix(1, ["", "null", '{"runs":[{}]}', '{"overdueAt":1e999}']))(
+rareTest.each(["", "null", '{"runs":[{}]}', '{"overdueAt":1e999}'])(
   "a file with %j hides no other job, until its job replaces it",
   async (text) => {
     await using job = await monitored("SQLite");
@@ -246,7 +246,9 @@ rareTest("status names ten jobs, and counts the others", async () => {
   expect(status).toMatch(/2 more: +outbox jobs$/m);
 });
 
-describe.each(matrix(2, ["SQLite", "PostgreSQL", "the enqueue role"]))("%s", (engine) => {
+describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
+  const test = ordinaryIf(engine !== "the enqueue role");
+
   test("forget removes one job and disarms its alert, even without its file", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     const forget = (name: string, code = 0) =>
@@ -279,7 +281,7 @@ rareTest(
   },
 );
 
-rareTest.each(matrix(1, ["it's $(mine)", "-x"]))(
+rareTest.each(["it's $(mine)", "-x"])(
   "the job %s can be forgotten after its alert was sent",
   async (name) => {
     await using job = await monitored("SQLite", { name, overdueS: HOUR });

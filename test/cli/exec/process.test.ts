@@ -1,9 +1,9 @@
 /** The job of `outbox exec` runs as it would from a shell, whatever is wrong with outbox. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { BINARY } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

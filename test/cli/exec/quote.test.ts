@@ -1,8 +1,8 @@
 /** Which of a job's output its report quotes, by where that output goes. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { BINARY } from "../../support/home.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const routed = () => new Workstation().settings({ dispatch: { notify_template: ["true"] } });
@@ -11,33 +11,31 @@ const lastBody = (home: Workstation) => JSON.parse(home.rows().at(-1)?.payload ?
 const FAILS = "sh -c 'echo row; echo error >&2; exit 1'";
 const LEFT_OUT = "Its stdout was left out, because it may be data; --quote all includes it.";
 
-test.each(
-  matrix(3, [
-    [`-- ${FAILS} | gzip > f`, "error", true],
-    [`-- ${FAILS} >> f`, "row\nerror", false],
-    [`--quote none -- ${FAILS} > f 2>&1`, "", false],
-    [`--quote all -- ${FAILS} > f`, "row\nerror", false],
-    [`-- ${FAILS} > f`, "error", true],
-    [`-- ${FAILS} > f 2> /dev/null`, "error", true],
-    [`-- ${FAILS} > f 2>&1`, "row\nerror", false],
-    [`-- ${FAILS} 2>&1 | cat`, "row\nerror", false],
-    [`-- ${FAILS} > /dev/null`, "row\nerror", false],
-    // The test's own streams are sockets.
-    [`-- ${FAILS}`, "row\nerror", false],
-    ["-- sh -c 'echo error >&2; exit 1' > f", "error", false],
-    ["-- sh -c 'echo row; exit 1' > f", "row", false],
-    ["-- sh -c 'echo row; exit 123' > f", "row", false],
-    ["-- sh -c 'echo row; exit 124' > f", "", true],
-    ["-- sh -c 'echo row; kill $$' > f", "", true],
-    ["-- echo row > /dev/full", "", true],
-    ["-- sh -c 'echo row; exit 1' > /dev/full", "", true],
-    ["-- sh -c 'echo row; exit 254' > f", "", true],
-    ["-- sh -c 'echo row; exit 255' > f", "row", false],
-    ["--always -- echo row > f", "", true],
-    ["--always --ok 3 -- sh -c 'echo row; exit 3' > f", "", true],
-    ["--quote none -- sh -c 'echo row; exit 1' > f", "", false],
-  ] as const),
-)("exec %s quotes %j", async (line, output, saysLeftOut) => {
+testMatrix(3, [
+  [`-- ${FAILS} | gzip > f`, "error", true],
+  [`-- ${FAILS} >> f`, "row\nerror", false],
+  [`--quote none -- ${FAILS} > f 2>&1`, "", false],
+  [`--quote all -- ${FAILS} > f`, "row\nerror", false],
+  [`-- ${FAILS} > f`, "error", true],
+  [`-- ${FAILS} > f 2> /dev/null`, "error", true],
+  [`-- ${FAILS} > f 2>&1`, "row\nerror", false],
+  [`-- ${FAILS} 2>&1 | cat`, "row\nerror", false],
+  [`-- ${FAILS} > /dev/null`, "row\nerror", false],
+  // The test's own streams are sockets.
+  [`-- ${FAILS}`, "row\nerror", false],
+  ["-- sh -c 'echo error >&2; exit 1' > f", "error", false],
+  ["-- sh -c 'echo row; exit 1' > f", "row", false],
+  ["-- sh -c 'echo row; exit 123' > f", "row", false],
+  ["-- sh -c 'echo row; exit 124' > f", "", true],
+  ["-- sh -c 'echo row; kill $$' > f", "", true],
+  ["-- echo row > /dev/full", "", true],
+  ["-- sh -c 'echo row; exit 1' > /dev/full", "", true],
+  ["-- sh -c 'echo row; exit 254' > f", "", true],
+  ["-- sh -c 'echo row; exit 255' > f", "row", false],
+  ["--always -- echo row > f", "", true],
+  ["--always --ok 3 -- sh -c 'echo row; exit 3' > f", "", true],
+  ["--quote none -- sh -c 'echo row; exit 1' > f", "", false],
+] as const)("exec %s quotes %j", async (line, output, saysLeftOut) => {
   using home = routed();
   await home.sh(`outbox exec ${line}`);
   const { text, output: stored } = lastBody(home);
@@ -82,30 +80,25 @@ test("a terminal is a log, even if stderr goes elsewhere", async () => {
   expect(lastBody(home).output).toBe("row\nerror");
 });
 
-test.each(matrix(1, ["> f", ">> f", "> f 2>&1"]))(
-  "binary output is never quoted with %s",
-  async (to) => {
-    using home = routed();
-    await home.sh(`echo row > a; outbox exec --quote all -- sh -c 'tar -c a; exit 1' ${to}`);
-    const text = expect.stringMatching(/\nBinary data in its \w+ was left out\.$/);
-    expect(lastBody(home)).toMatchObject({ output: "", text });
-  },
-);
+testMatrix(1, ["> f", ">> f", "> f 2>&1"])("binary output is never quoted with %s", async (to) => {
+  using home = routed();
+  await home.sh(`echo row > a; outbox exec --quote all -- sh -c 'tar -c a; exit 1' ${to}`);
+  const text = expect.stringMatching(/\nBinary data in its \w+ was left out\.$/);
+  expect(lastBody(home)).toMatchObject({ output: "", text });
+});
 
-test.each(
-  matrix(1, [
-    ["echo row | gzip; echo upload failed >&2", "upload failed"],
-    [String.raw`printf "cannot parse: bob\0\n" >&2`, "cannot parse: bob"],
-    [
-      String.raw`printf "M a.txt\0M b.txt\0"; echo fatal: no remote >&2`,
-      "M a.txtM b.txtfatal: no remote",
-    ],
-    [
-      "head -c 300 /dev/zero; seq 3000 > /dev/stderr; echo failed >&2",
-      expect.stringMatching(/3000\nfailed$/),
-    ],
-  ]),
-)("in merged streams, `%s` keeps its error", async (job, output) => {
+testMatrix(1, [
+  ["echo row | gzip; echo upload failed >&2", "upload failed"],
+  [String.raw`printf "cannot parse: bob\0\n" >&2`, "cannot parse: bob"],
+  [
+    String.raw`printf "M a.txt\0M b.txt\0"; echo fatal: no remote >&2`,
+    "M a.txtM b.txtfatal: no remote",
+  ],
+  [
+    "head -c 300 /dev/zero; seq 3000 > /dev/stderr; echo failed >&2",
+    expect.stringMatching(/3000\nfailed$/),
+  ],
+])("in merged streams, `%s` keeps its error", async (job, output) => {
   using home = routed();
   await home.sh(`outbox exec -- sh -c '${job}; exit 1' 2>&1 | cat`);
   expect(lastBody(home)).toMatchObject({ output });
@@ -118,21 +111,16 @@ test("the values of the job's variables are hidden, also at the cut", async () =
   expect(lastBody(home).output).toMatch(/^…[^QZ]+\[hidden\]$/);
 });
 
-test.each(
-  matrix(2, [
-    ["outbox exec -- no-such-job SECRET", "no-such-job: command not found in PATH ("],
-    ["outbox exec -- VAR=SECRET job", "VAR=…: command not found; to set a variable"],
-    ["outbox exec -- PGPASSWORD=SECRET job", ": command not found; to set a variable"],
-    ["outbox exec -- VAR=a/SECRET job", "VAR=…: command not found"],
-    ["outbox exec -- 'mysql -pSECRET'", "mysql …: command not found"],
-    ["outbox exec --quote none -- ./no-such-job", "./no-such-job: command not found"],
-    [
-      `PATH=$PATH:/${"x".repeat(2_000)} outbox exec -- no-such-job`,
-      "no-such-job: command not found",
-    ],
-    [`env -u PATH ${BINARY} exec -- VAR=SECRET job`, "VAR=…: command not found"],
-  ]),
-)("a missing command is named without its arguments: %#", async (line, error) => {
+testMatrix(2, [
+  ["outbox exec -- no-such-job SECRET", "no-such-job: command not found in PATH ("],
+  ["outbox exec -- VAR=SECRET job", "VAR=…: command not found; to set a variable"],
+  ["outbox exec -- PGPASSWORD=SECRET job", ": command not found; to set a variable"],
+  ["outbox exec -- VAR=a/SECRET job", "VAR=…: command not found"],
+  ["outbox exec -- 'mysql -pSECRET'", "mysql …: command not found"],
+  ["outbox exec --quote none -- ./no-such-job", "./no-such-job: command not found"],
+  [`PATH=$PATH:/${"x".repeat(2_000)} outbox exec -- no-such-job`, "no-such-job: command not found"],
+  [`env -u PATH ${BINARY} exec -- VAR=SECRET job`, "VAR=…: command not found"],
+])("a missing command is named without its arguments: %#", async (line, error) => {
   using home = routed();
   const { code, stderr } = await home.sh(line);
   expect([code, stderr, lastBody(home).text]).toEqual([
@@ -162,29 +150,27 @@ test("a report keeps the error before a long list, and no repeat of a secret", a
   expect(text.length).toBeLessThanOrEqual(1_000);
 });
 
-test.each(
-  matrix(1, [
-    ["its last errors", `ERROR: early\n${ROWS}ERROR: late\n7,a row`, "", "ERROR: late"],
-    ["nothing without an error", ROWS, "", ""],
-    ["a plain explanation", `${ROWS}Not enough disk space`, "", "Not enough disk space"],
-    ["a short JSON error", `${ROWS}{"error": "no quota"}`, "", '{"error": "no quota"}'],
-    ["a labelled error with fields", `${ROWS}ERROR: 1,2,3`, "", "ERROR: 1,2,3"],
-    [
-      "the end of an error that begins earlier",
-      `fatal: [db]: ${"a line ".repeat(200)}no quota\n${ROWS.slice(0, 1_015)}`,
-      "",
-      "…no quota",
-    ],
-    ["no row of CSV", `${ROWS}7,ann@example.com,payment failed`, "", ""],
-    ["no row of a dump", `${ROWS}7\tAnn Lee\taccess denied`, "", ""],
-    ["no row of a table", `${ROWS}7 | Ann Lee | failed`, "", ""],
-    ["no row of JSON", `${ROWS}{"id": 7, "name": "Ann", "state": "failed"}`, "", ""],
-    ["nothing of one long line", `{"error": "none", "rows": "${"a row ".repeat(200)}"}`, "", ""],
-    ["nothing at 1,025 characters", "x".repeat(1_025), "", ""],
-    ["its end at 1,024 characters", "x".repeat(1_024), "", expect.stringMatching(/^…x{800,}$/)],
-    ["nothing beside stderr", "ERROR: a row", "no such table", "no such table"],
-  ]),
-)("a stdout that may be data gives %s", async (_, stdout, stderr, output) => {
+testMatrix(1, [
+  ["its last errors", `ERROR: early\n${ROWS}ERROR: late\n7,a row`, "", "ERROR: late"],
+  ["nothing without an error", ROWS, "", ""],
+  ["a plain explanation", `${ROWS}Not enough disk space`, "", "Not enough disk space"],
+  ["a short JSON error", `${ROWS}{"error": "no quota"}`, "", '{"error": "no quota"}'],
+  ["a labelled error with fields", `${ROWS}ERROR: 1,2,3`, "", "ERROR: 1,2,3"],
+  [
+    "the end of an error that begins earlier",
+    `fatal: [db]: ${"a line ".repeat(200)}no quota\n${ROWS.slice(0, 1_015)}`,
+    "",
+    "…no quota",
+  ],
+  ["no row of CSV", `${ROWS}7,ann@example.com,payment failed`, "", ""],
+  ["no row of a dump", `${ROWS}7\tAnn Lee\taccess denied`, "", ""],
+  ["no row of a table", `${ROWS}7 | Ann Lee | failed`, "", ""],
+  ["no row of JSON", `${ROWS}{"id": 7, "name": "Ann", "state": "failed"}`, "", ""],
+  ["nothing of one long line", `{"error": "none", "rows": "${"a row ".repeat(200)}"}`, "", ""],
+  ["nothing at 1,025 characters", "x".repeat(1_025), "", ""],
+  ["its end at 1,024 characters", "x".repeat(1_024), "", expect.stringMatching(/^…x{800,}$/)],
+  ["nothing beside stderr", "ERROR: a row", "no such table", "no such table"],
+])("a stdout that may be data gives %s", async (_, stdout, stderr, output) => {
   const body = await reportOf(stdout, stderr);
   expect(body.output).toEqual(output);
   expect(body.text.includes("stdout was left out")).toBe(stdout.length !== 1_024);
@@ -248,14 +234,11 @@ rareTest("a secret that is taken for the program does not name the job", async (
   expect(home.row(1).payload).not.toContain("hunter22");
 });
 
-test.each(matrix(1, ["bash", "sh"]))(
-  "the report of %s -ex has the check that failed",
-  async (shell) => {
-    using home = routed();
-    await home.sh(`outbox exec -- ${shell} -exc '[ -n hunter2 ]; [ -s dump.sql ]'`);
-    expect(lastBody(home).output.replaceAll("'", "")).toBe("+ [ …\n+ [ -s dump.sql ]");
-  },
-);
+testMatrix(1, ["bash", "sh"])("the report of %s -ex has the check that failed", async (shell) => {
+  using home = routed();
+  await home.sh(`outbox exec -- ${shell} -exc '[ -n hunter2 ]; [ -s dump.sql ]'`);
+  expect(lastBody(home).output.replaceAll("'", "")).toBe("+ [ …\n+ [ -s dump.sql ]");
+});
 
 rareTest("a command of several lines loses its arguments also in earlier output", async () => {
   using home = routed();

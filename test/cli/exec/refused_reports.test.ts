@@ -1,7 +1,7 @@
 /** A report that its receiver refuses with 400 does not block the job's later messages. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { customers } from "../../fixtures/customers.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { DAY, monitored } from "./monitored.ts";
 
 /** A job whose receiver answers `status` to the reports with this title, and accepts the others. */

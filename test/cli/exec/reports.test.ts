@@ -1,10 +1,10 @@
 /** Which runs of a job become messages. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { admin, freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 

@@ -1,7 +1,7 @@
 /** What `jobs` and the reports say about a run that hangs. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { type Background, until, Workstation } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 
@@ -101,16 +101,14 @@ rareTest("a job runs without a warning if its start cannot be noted", async () =
   expect(await runningOf(home)).toEqual([]);
 });
 
-test.each(
-  matrix(1, [
-    ["timeout 0.01 sleep 60", true],
-    ["env A=1 /usr/bin/timeout -k 5 0.01 sleep 60", true],
-    [`sh -c 'cd /;timeout "$0" sleep 60' 0.01`, true],
-    ["timeout 60 false", false],
-    ["sh -c 'exit 124' --timeout 5", false],
-    ["sh -c 'exit 124' timeout", false],
-  ]),
-)("the end of %s is explained as a time limit: %p", async (command, isLimit) => {
+testMatrix(1, [
+  ["timeout 0.01 sleep 60", true],
+  ["env A=1 /usr/bin/timeout -k 5 0.01 sleep 60", true],
+  [`sh -c 'cd /;timeout "$0" sleep 60' 0.01`, true],
+  ["timeout 60 false", false],
+  ["sh -c 'exit 124' --timeout 5", false],
+  ["sh -c 'exit 124' timeout", false],
+])("the end of %s is explained as a time limit: %p", async (command, isLimit) => {
   using home = new Workstation().settings({ dispatch: { notify_template: ROUTE } });
   await home.sh(`outbox exec --name job --overdue 1h -- ${command}`);
   const reportAndAlert = home.rows().map(({ payload }) => JSON.parse(payload).body.text);

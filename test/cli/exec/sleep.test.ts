@@ -1,10 +1,10 @@
 /** The overdue alert of a job on a machine that sleeps, or is switched off. */
-import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { JobRequests } from "../../../src/jobs/requests.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { until } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 

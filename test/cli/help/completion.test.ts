@@ -1,7 +1,7 @@
 /**
  * Tries `outbox completion` in bash. test/system/completion.test.ts does the same in zsh and fish.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { quoted } from "../../../src/core/text.ts";
 import { MEANINGS, offerOf } from "../../../src/cli/completion/offers.ts";
 import { COMMANDS } from "../../fixtures/cli/commands.ts";
@@ -10,7 +10,7 @@ import { FILTER_FLAGS } from "../../../src/cli/args/filters.ts";
 import { COMMON } from "../../../src/cli/args/flags.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { BINARY, TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { TYPED, typeAll } from "../typing.ts";
 

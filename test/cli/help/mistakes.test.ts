@@ -2,13 +2,13 @@
  * Command lines with mistakes, or that ask for something impossible. Every error says what to write
  * instead.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { yearsAhead } from "../../support/clocks.ts";
 import { ID, TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 

@@ -1,9 +1,9 @@
 /** Holds: what they stop, for how long, and how they end. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { Database } from "bun:sqlite";
 import { yearsAhead } from "../../support/clocks.ts";
 import { ID, TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

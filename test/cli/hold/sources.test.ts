@@ -1,11 +1,13 @@
 /** `hold` and `resume` cover every source, except for the holds of another source's application. */
 import { rmSync } from "node:fs";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { twoSources } from "../../fixtures/two_sources.ts";
 import { ENGINES } from "../../support/engine_home.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test, testMatrix } from "../../support/matrix.ts";
 
-describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
+describe.each(ENGINES)("with a second source on %s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("hold --all stops every source, until resume --all", async () => {
     await using place = await twoSources(engine);
     const { home } = place;
@@ -93,23 +95,24 @@ describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
   });
 });
 
-test.each(
-  matrix(2, [
-    ["damaged", /source team .*not a database/],
-    ["missing", /source team .*does not exist yet/],
-    ["misconfigured", /sources\.team.*other sources/s],
-  ] as const),
-)("a %s source is named with exit code 1, and the others change", async (state, stderr) => {
-  await using place = await twoSources();
-  const { home } = place;
-  await place.addTeam(state);
-  const expected = { code: 1, stdout: /default.*\n.*shop/, stderr };
-  await home.runInProcess(["hold", "--all"], expected);
-  // A source that does not exist has no holds, so the list is complete.
-  await home.runInProcess(["hold"], state === "missing" ? { stdout: expected.stdout } : expected);
-  await home.runInProcess(["resume", "--all"], expected);
-  expect(await place.holdsIn("shop")).toEqual([]);
-});
+testMatrix(2, [
+  ["damaged", /source team .*not a database/],
+  ["missing", /source team .*does not exist yet/],
+  ["misconfigured", /sources\.team.*other sources/s],
+] as const)(
+  "a %s source is named with exit code 1, and the others change",
+  async (state, stderr) => {
+    await using place = await twoSources();
+    const { home } = place;
+    await place.addTeam(state);
+    const expected = { code: 1, stdout: /default.*\n.*shop/, stderr };
+    await home.runInProcess(["hold", "--all"], expected);
+    // A source that does not exist has no holds, so the list is complete.
+    await home.runInProcess(["hold"], state === "missing" ? { stdout: expected.stdout } : expected);
+    await home.runInProcess(["resume", "--all"], expected);
+    expect(await place.holdsIn("shop")).toEqual([]);
+  },
+);
 
 rareTest(
   "a main database that does not exist yet keeps no other source from its hold",

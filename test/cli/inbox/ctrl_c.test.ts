@@ -1,10 +1,10 @@
 /** Ctrl-C ends a shell's loop around `outbox inbox run`. */
 import { Database } from "bun:sqlite";
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { realpathSync, writeFileSync } from "node:fs";
 import { processesWithFile } from "../../../src/platform/linux.ts";
 import { BINARY } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

@@ -1,8 +1,8 @@
 /** `--due-before`, and the due time in `ls`. all_commands/filters.test.ts covers each interface. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { formatTime } from "../../../src/core/time.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const local = (epochS: unknown, offsetS: number): string =>

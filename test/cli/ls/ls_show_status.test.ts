@@ -1,12 +1,12 @@
 /** Commands that only look: ls, show and status. */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { OutboxClient } from "../../../src/index.ts";
 import { ID, TestHome } from "../../support/home.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 async function filled(place: TestHome, count: number): Promise<void> {

@@ -1,9 +1,9 @@
 /** `outbox move`: what it prints, what it refuses, and how it continues after an interruption. */
 import { Database } from "bun:sqlite";
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { copyFileSync, linkSync, rmSync, writeFileSync } from "node:fs";
 import { ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

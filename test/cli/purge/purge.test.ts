@@ -3,13 +3,13 @@
  * destination, and the copy from before an update is gone.
  */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, mkdirSync, statSync, utimesSync } from "node:fs";
 import { dirname } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { writeDatabase } from "../../fixtures/store/stages.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const SECRET = "T01/d3adb33f";

@@ -1,10 +1,10 @@
 /** Commands that change messages: ack, retry, cancel and purge; also migrate. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { ID, TestHome } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const enqueue = (place: TestHome, ...flags: string[]): Promise<string> =>
   place.runInProcess(["enqueue", "--kind", "k", "--to", "d", ...flags], { stdout: ID });

@@ -1,6 +1,6 @@
 /** `retry` of waiting messages, and what it says about messages that still wait. */
-import { expect, setDefaultTimeout, test } from "bun:test";
-import { rareTest } from "../../support/matrix.ts";
+import { expect, setDefaultTimeout } from "bun:test";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

@@ -1,7 +1,7 @@
 /** A retry by filter and an export send no news that was withdrawn, or that is not due yet. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { ENGINES, homeOn, RECORDING } from "../../support/engine_home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Serving } from "../../web/serving.ts";
 
 const PRICE = "enqueue --dedup-key price --on-duplicate replace --max-attempts 1 --text";

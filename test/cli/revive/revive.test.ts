@@ -1,5 +1,5 @@
 /** When `revive` schedules a ping, on both engines, and the warning about an unread stdin. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { World } from "../../support/world.ts";
@@ -7,7 +7,7 @@ import { T0 } from "../../support/basics.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { BINARY, type Result } from "../../support/home.ts";
 import { Workstation } from "../../support/workstation.ts";
-import { matrix } from "../../support/matrix.ts";
+import { test, testMatrix } from "../../support/matrix.ts";
 
 /** The first full hour after T0, and its clock time. */
 const HOUR = (Math.floor(T0 / 3_600) + 1) * 3_600;
@@ -69,21 +69,19 @@ test("revive refuses a bad margin, and a notice on stdin that is empty or too lo
 
 const ENQUEUE = "outbox enqueue --kind k --to me";
 
-test.concurrent.each(
-  matrix(3, [
-    [`echo full | ${ENQUEUE}`, /--text-file -/],
-    [`${ENQUEUE} --now < /etc/passwd`, /--text-file -/],
-    [`mkfifo open; ${ENQUEUE} 0<> open`, /--text-file -/],
-    ["echo go | outbox revive seat --reset-in 1h", /--text "\$\(cat\)"/],
-    [`echo full | ${ENQUEUE} 2>&1 | cat`, /--text-file -/],
-    [`mkfifo open; ${ENQUEUE} 0<> open 2>&1 | cat`, null],
-    [`echo full | ${ENQUEUE} --text-file -`, null],
-    [`echo full | while read -r line; do ${ENQUEUE} --text "$line"; done`, null],
-    [`echo {} | ${ENQUEUE} --batch -`, null],
-    [`${ENQUEUE} < /dev/null; ${ENQUEUE} <&-; ${ENQUEUE}`, null],
-    ["echo resets 3pm | outbox revive seat --reset-epoch -", null],
-  ]),
-)("on a terminal, %p warns of an unread stdin: %p", async (line, warning) => {
+testMatrix(3, [
+  [`echo full | ${ENQUEUE}`, /--text-file -/],
+  [`${ENQUEUE} --now < /etc/passwd`, /--text-file -/],
+  [`mkfifo open; ${ENQUEUE} 0<> open`, /--text-file -/],
+  ["echo go | outbox revive seat --reset-in 1h", /--text "\$\(cat\)"/],
+  [`echo full | ${ENQUEUE} 2>&1 | cat`, /--text-file -/],
+  [`mkfifo open; ${ENQUEUE} 0<> open 2>&1 | cat`, null],
+  [`echo full | ${ENQUEUE} --text-file -`, null],
+  [`echo full | while read -r line; do ${ENQUEUE} --text "$line"; done`, null],
+  [`echo {} | ${ENQUEUE} --batch -`, null],
+  [`${ENQUEUE} < /dev/null; ${ENQUEUE} <&-; ${ENQUEUE}`, null],
+  ["echo resets 3pm | outbox revive seat --reset-epoch -", null],
+])("on a terminal, %p warns of an unread stdin: %p", async (line, warning) => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   let screen = "";
   const closed = Promise.withResolvers<void>();

@@ -1,7 +1,7 @@
 /** What counts against a message's limit at a shutdown, and which limit a route gives it. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import { application, ENGINES } from "../../fixtures/library.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -30,7 +30,7 @@ async function interrupt(
 }
 
 describe("a shutdown", () => {
-  test.each(matrix(1, ["run", "run --once", `${ENQUEUE} --now`]))(
+  testMatrix(1, ["run", "run --once", `${ENQUEUE} --now`])(
     "of %s gives an attempt back, and logs one line",
     async (line) => {
       using place = shuttingDownAtOnce(HANGS);
@@ -40,7 +40,7 @@ describe("a shutdown", () => {
     },
   );
 
-  test.each(matrix(1, ["run", "run --once", `${ONLY_ONCE} --now`]))(
+  testMatrix(1, ["run", "run --once", `${ONLY_ONCE} --now`])(
     "of %s uses up the only attempt, so that the command starts once",
     async (line) => {
       using place = shuttingDownAtOnce(HANGS);

@@ -2,10 +2,10 @@
  * `run --dry-run` of the built program lists what the next `run --once` does, and changes no byte.
  */
 import { Database } from "bun:sqlite";
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { chmodSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

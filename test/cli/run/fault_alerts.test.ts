@@ -1,5 +1,5 @@
 /** The alert for a route whose fault has kept a message waiting for an hour, under cron. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { SCHEMA } from "../../../src/store/postgres/schema.ts";
@@ -8,7 +8,7 @@ import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { ENGINES } from "../../support/engine_home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 

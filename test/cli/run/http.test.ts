@@ -1,12 +1,12 @@
 /** HTTP routes through the command line. Every URL and proxy is a server that the test started. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { attemptsOf } from "../../../src/diagnostics/attempt_report.ts";
 import { proxyFor } from "../../../src/transport/http/network.ts";
 import { receiver } from "../../unit/transport/http/receiver.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

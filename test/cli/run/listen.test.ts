@@ -1,5 +1,5 @@
 /** `run --listen` and `web --host`. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { HealthMonitor } from "../../../src/app/delivery/health.ts";
 import { parseListen } from "../../../src/cli/args/endpoint.ts";
@@ -8,7 +8,7 @@ import { checkSite } from "../../../src/web/access.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { Serving } from "../../web/serving.ts";
 import { startListening } from "../listening.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 test.each(["SQLite", "PostgreSQL"])(

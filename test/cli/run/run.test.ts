@@ -2,7 +2,7 @@
  * The runner, with the built program: what it prints, its exit codes, and its reaction to signals.
  */
 import { Database } from "bun:sqlite";
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout } from "bun:test";
 import {
   chmodSync,
   copyFileSync,
@@ -14,7 +14,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { BINARY, ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, untilSignalsHandled, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

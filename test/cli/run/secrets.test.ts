@@ -1,9 +1,9 @@
 /** Secrets in the output of delivery commands, and in the responses to HTTP routes. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { customers } from "../../fixtures/customers.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const env = { API_TOKEN: "SESAME-1" };

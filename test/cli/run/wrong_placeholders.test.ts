@@ -1,8 +1,8 @@
 /** A wrong placeholder stops its own route, whose messages wait until it is corrected. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 import { receiver } from "../../unit/transport/http/receiver.ts";
 
@@ -11,14 +11,12 @@ const INSIDE = "notify_template[2] has {title} inside a longer text";
 
 const posting = (url: string, text: string) => ({ url, body: { text } });
 
-test.each(
-  matrix(2, [
-    ["a URL", "SQLite"],
-    ["a command", "SQLite"],
-    ["a URL", "PostgreSQL"],
-    ["a command", "PostgreSQL"],
-  ]),
-)("a mistake in the route to %s stops only that route, on %s", async (transport, engine) => {
+testMatrix(2, [
+  ["a URL", "SQLite"],
+  ["a command", "SQLite"],
+  ["a URL", "PostgreSQL"],
+  ["a command", "PostgreSQL"],
+])("a mistake in the route to %s stops only that route, on %s", async (transport, engine) => {
   await using schema = engine === "SQLite" ? null : await reusedSchema();
   using server = receiver();
   using home = new Workstation();

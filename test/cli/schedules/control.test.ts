@@ -1,10 +1,10 @@
 /** Running and pausing a schedule, and what the list says about it. */
 import { Database } from "bun:sqlite";
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, TERMINAL, until, Workstation } from "../../support/workstation.ts";
 
 const HOUR = 3_600;

@@ -1,7 +1,7 @@
 /** Where a schedule's messages go, and which zones an interval can have. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
-import { matrix } from "../../support/matrix.ts";
+import { test, testMatrix } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const command = { notify_template: sh("exit 0") };
@@ -24,24 +24,22 @@ test("hold --to me holds a reminder that names only its kind", async () => {
   expect(host.rows()).toMatchObject([{ deliver_to: "me", status: "pending", attempt: 0 }]);
 });
 
-test.each(
-  matrix(2, [
-    ["tea", "its kind has a route", TEA, { dispatch: { routes: { tea: command } } }],
-    ["tea", "defaults.to is not set", TEA, { defaults: {} }],
-    ["ann", "it has a to", { ...TEA, to: "ann" }, { dispatch: { routes: { tea: command } } }],
-    ["tea", "its kind is left to others", TEA, { dispatch: { routes: { tea: null } } }],
-    ["tea", "its kind has a URL", TEA, { dispatch: { http: { to: { tea: HOOK, me: HOOK } } } }],
-    ["me", "it has no kind", { every: "1h" }, { dispatch: { routes: { note: command } } }],
-    ["note", "only defaults.kind is set", { every: "1h" }, { defaults: { kind: "note" } }],
-  ]),
-)("a schedule goes to %s if %s", async (to, _, s, settings) => {
+testMatrix(2, [
+  ["tea", "its kind has a route", TEA, { dispatch: { routes: { tea: command } } }],
+  ["tea", "defaults.to is not set", TEA, { defaults: {} }],
+  ["ann", "it has a to", { ...TEA, to: "ann" }, { dispatch: { routes: { tea: command } } }],
+  ["tea", "its kind is left to others", TEA, { dispatch: { routes: { tea: null } } }],
+  ["tea", "its kind has a URL", TEA, { dispatch: { http: { to: { tea: HOOK, me: HOOK } } } }],
+  ["me", "it has no kind", { every: "1h" }, { dispatch: { routes: { note: command } } }],
+  ["note", "only defaults.kind is set", { every: "1h" }, { defaults: { kind: "note" } }],
+])("a schedule goes to %s if %s", async (to, _, s, settings) => {
   using host = new Workstation();
   host.settings({ dispatch: command, defaults, schedules: { s }, ...settings });
   await host.runLine("schedules run s");
   expect(host.rows()).toMatchObject([{ deliver_to: to }]);
 });
 
-test.each(matrix(1, [true, false]))(
+testMatrix(1, [true, false])(
   "a new destination neither repeats nor loses an occurrence, with replace: %p",
   async (replace) => {
     const settings = { dispatch: command, schedules: { s: { ...TEA, replace } } };
@@ -60,19 +58,17 @@ test.each(matrix(1, [true, false]))(
   },
 );
 
-test.each(
-  matrix(2, [
-    ["1d", "Europe/Berlin", false],
-    ["1h", "Europe/Berlin", true],
-    ["1d", "UTC", true],
-    ["1d", "Europe/London", false],
-    ["2h", "Europe/Berlin", false],
-    ["1h", "Asia/Kolkata", false],
-    ["30m", "Asia/Kolkata", true],
-    ["1h", "Australia/Lord_Howe", false],
-    ["3h", "America/Sao_Paulo", true],
-  ]),
-)("every: %s with the timezone %s is valid: %p", async (every, timezone, isValid) => {
+testMatrix(2, [
+  ["1d", "Europe/Berlin", false],
+  ["1h", "Europe/Berlin", true],
+  ["1d", "UTC", true],
+  ["1d", "Europe/London", false],
+  ["2h", "Europe/Berlin", false],
+  ["1h", "Asia/Kolkata", false],
+  ["30m", "Asia/Kolkata", true],
+  ["1h", "Australia/Lord_Howe", false],
+  ["3h", "America/Sao_Paulo", true],
+])("every: %s with the timezone %s is valid: %p", async (every, timezone, isValid) => {
   const schedules = { s: { ...TEA, every, timezone } };
   using host = new Workstation().settings({ dispatch: command, schedules });
   await host.runInProcess(

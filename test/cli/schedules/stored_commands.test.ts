@@ -1,8 +1,8 @@
 /** `schedules`, `move` and `run --dry-run` with stored schedules. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { ENGINES } from "../../fixtures/library.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { ROUTE, storing } from "./stored.ts";
 
 const TEA = { ...ROUTE, schedules: { tea: { every: "1d", kind: "note", to: "me" } } };

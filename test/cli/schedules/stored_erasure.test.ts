@@ -1,8 +1,8 @@
 /** The erasure of a tenant or user deletes their stored schedules. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { ENGINES } from "../../fixtures/library.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Serving } from "../../web/serving.ts";
 import { ROUTE, storing } from "./stored.ts";
 

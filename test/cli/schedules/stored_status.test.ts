@@ -1,10 +1,10 @@
 /** What `status` and the dashboard say about stored schedules. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { ENGINES } from "../../fixtures/library.ts";
 import { output } from "../../fixtures/output.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../../fixtures/postgres/database.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { Looking } from "../../web/looking.ts";
 import { HOUR_S, ROUTE, storing } from "./stored.ts";

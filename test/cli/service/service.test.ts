@@ -3,7 +3,7 @@
  * character that is special to one of them. test/system/service.test.ts uses the real cron and
  * systemd.
  */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
 import { quoted } from "../../../src/core/text.ts";
 import { existsSync } from "node:fs";
@@ -16,7 +16,7 @@ import {
 } from "../../../src/cli/screens/service_units.ts";
 import { BINARY, ID, TestHome } from "../../support/home.ts";
 import { given, ODD, odd, textFor } from "../odd.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { ioIn } from "../../support/in_process.ts";
 import { TERMINAL, Workstation } from "../../support/workstation.ts";
 

@@ -131,9 +131,9 @@ export class Desk extends Workstation {
   }
 }
 
-export function scenariosIn(open: () => Promise<World>) {
+export function scenariosIn(open: () => Promise<World>, declare = test) {
   return (name: string, body: (desk: Desk, world: World) => Promise<void>): void => {
-    test(name, async () => {
+    declare(name, async () => {
       await using world = await open();
       using desk = new Desk(world);
       await body(desk, world);

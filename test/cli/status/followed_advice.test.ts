@@ -7,7 +7,7 @@ import { createInspector, surroundingsOf } from "../../../src/app/status/surroun
 import { causeOf } from "../../../src/diagnostics/waiting_cause.ts";
 import { fixesOn, type OperatorStep, stepsOfFixes } from "../../../src/web/page/steps.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { matrix } from "../../support/matrix.ts";
+import { ordinaryIf } from "../../support/matrix.ts";
 import { only, type World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
 import { CAUSES, refusal, Sender } from "./waiting_causes.ts";
@@ -101,11 +101,11 @@ async function follow(advice: Advice, desk: Desk, sender: Sender): Promise<strin
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open);
   // The engines differ only in their queries, and `status` makes those of the other places too.
   const cases = CASES.filter(({ place }) => engine === "sqlite" || place === "status");
 
-  for (const { cause, way, arrange, missing, isPaused, place } of matrix(2, cases)) {
+  for (const [at, { cause, way, arrange, missing, isPaused, place }] of cases.entries()) {
+    const scenario = scenariosIn(open, ordinaryIf(at < 2));
     const besides = `${isPaused ? ", in a pause" : ""}${missing ? `, without a ${missing}` : ""}`;
 
     scenario(`${place} helps a message that waits for ${way}${besides}`, async (desk, world) => {

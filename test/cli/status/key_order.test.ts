@@ -11,6 +11,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { inProcess, ioIn } from "../../support/in_process.ts";
 import { OK, type World } from "../../support/world.ts";
 import { Desk, scenariosIn } from "./desk.ts";
+import { scaled } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -188,6 +189,6 @@ forEachEngine((open) => {
         await follow(desk, world, view);
       },
     );
-    await fc.assert(property, { numRuns: Number(process.env["TEST_SEEDS"] ?? 12) });
+    await fc.assert(property, { numRuns: Number(process.env["TEST_SEEDS"] ?? scaled(12)) });
   }, 300_000);
 });

@@ -1,6 +1,6 @@
 /** `outbox status` for monitoring: --prometheus and --check. Looking and idling write nothing. */
 import { Database } from "bun:sqlite";
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import {
   chmodSync,
   closeSync,
@@ -14,7 +14,7 @@ import {
 import { join } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { BINARY, ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);

@@ -1,8 +1,8 @@
 /** How status 400 counts for a circuit: a few refused messages are no outage, but a wrong key is. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, OK, only, passOptions, settlement, type World } from "../../support/world.ts";
 
 const answered = (status: number): Outcome => ({

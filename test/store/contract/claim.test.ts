@@ -1,9 +1,9 @@
 /** What a claim takes, and what it writes. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { hold, STRICT, times } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { claiming, FAILED, HOLDER, OK, only, REPORT, request } from "../../support/world.ts";
 import { POLICY, T0 } from "../../support/basics.ts";
 

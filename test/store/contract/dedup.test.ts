@@ -1,10 +1,10 @@
 /** Replacing a message, dedup windows, and replacing the pings of a seat. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { Answer, Outcome } from "../../../src/core/dispatch.ts";
 import { revivalRequests } from "../../../src/core/revival.ts";
 import { BY, finish, move } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, OK, only, REPORT, request, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

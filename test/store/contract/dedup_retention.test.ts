@@ -1,9 +1,9 @@
 /** Retention keeps a message until the dedup window with which it was stored has ended. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { finish, move } from "../../fixtures/store/changes.ts";
 import { attempt, DAY_S, OPERATOR, REJECTED, sweep } from "../../fixtures/store/reading.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { only, type World } from "../../support/world.ts";
 
 const WEEK = { deliveredS: 7 * DAY_S, deadLetterS: 7 * DAY_S, inboxS: 0 };

@@ -1,10 +1,10 @@
 /** An enqueue that claims its message in the same commit. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
 import type { EnqueuedClaimed } from "../../../src/store/delivery.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { CIRCUIT, request, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

@@ -1,9 +1,9 @@
 /** What an enqueue stores and answers. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { envelope } from "../../../src/core/envelope.ts";
 import { checkRequest } from "../../../src/core/request.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { only, request } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

@@ -1,5 +1,5 @@
 /** A purge whose only filters are a tenant or a user, beside runners. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { apply } from "../../../src/app/operator/operations.ts";
 import { preview } from "../../../src/app/operator/preview.ts";
 import type { Outcome } from "../../../src/core/dispatch.ts";
@@ -7,7 +7,7 @@ import type { Store } from "../../../src/store/store.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { FAILED, OK, only, REPORT, request, type World } from "../../support/world.ts";
 
 const ANN = { tenant_id: "acme", user_id: "ann", body: { text: "private" } };
@@ -37,13 +37,11 @@ function afterEachPass({ store }: World, after: (pass: number) => Promise<unknow
 }
 
 forEachEngine((open) => {
-  test.each(
-    matrix(1, [
-      { tenantId: ["acme"] },
-      { userId: ["ann", "nobody"] },
-      { tenantId: ["acme"], userId: ["ann"] },
-    ]),
-  )("a purge by %j deletes every message that is not running", async (filter) => {
+  testMatrix(1, [
+    { tenantId: ["acme"] },
+    { userId: ["ann", "nobody"] },
+    { tenantId: ["acme"], userId: ["ann"] },
+  ])("a purge by %j deletes every message that is not running", async (filter) => {
     await using world = await open();
     await world.enqueueAll([ANN, ANN, { ...ANN, ack_required: true }, ANN]);
     const [delivered, failing, unacknowledged] = await world.claim();
@@ -74,34 +72,35 @@ forEachEngine((open) => {
     expect(await world.breaches()).toEqual([]);
   });
 
-  test.each(
-    matrix(1, [
-      ["fails", FAILED],
-      ["is rejected", { kind: "rejected", report: REPORT, error: "HTTP 410" }],
-      ["is interrupted", { kind: "released", error: "the runner stopped" }],
-      ["needs an acknowledgement", OK],
-      ["loses its lease", null],
-    ] satisfies [string, Outcome | null][]),
-  )("a running attempt that %s is not repeated, copied or reported", async (_, outcome) => {
-    await using world = await open();
-    const cron = new Cron(world, FALLBACK, { to: "ops", on: ["dead_letter", "expired"] });
-    await cron.run();
-    await world.enqueue({ ...ANN, ordering_key: "shared", ack_required: outcome === OK });
-    await world.enqueue({ tenant_id: "other", ordering_key: "shared" });
-    const claim = only(await world.claim());
+  testMatrix(1, [
+    ["fails", FAILED],
+    ["is rejected", { kind: "rejected", report: REPORT, error: "HTTP 410" }],
+    ["is interrupted", { kind: "released", error: "the runner stopped" }],
+    ["needs an acknowledgement", OK],
+    ["loses its lease", null],
+  ] satisfies [string, Outcome | null][])(
+    "a running attempt that %s is not repeated, copied or reported",
+    async (_, outcome) => {
+      await using world = await open();
+      const cron = new Cron(world, FALLBACK, { to: "ops", on: ["dead_letter", "expired"] });
+      await cron.run();
+      await world.enqueue({ ...ANN, ordering_key: "shared", ack_required: outcome === OK });
+      await world.enqueue({ tenant_id: "other", ordering_key: "shared" });
+      const claim = only(await world.claim());
 
-    expect(await erase(world)).toMatchObject({ changed: 0, unfinished: 1, refused: { live: 0 } });
-    expect(await world.count("admin_events")).toBe(1);
-    expect(await world.claim()).toEqual([]);
-    if (outcome !== null) await world.settle(claim, outcome);
-    await world.advanceClock(3_600);
+      expect(await erase(world)).toMatchObject({ changed: 0, unfinished: 1, refused: { live: 0 } });
+      expect(await world.count("admin_events")).toBe(1);
+      expect(await world.claim()).toEqual([]);
+      if (outcome !== null) await world.settle(claim, outcome);
+      await world.advanceClock(3_600);
 
-    expect(await cron.run()).toEqual([2]);
-    expect(await world.row(1)).toMatchObject({ reason_code: "dispatch.expired.cancelled" });
-    expect(await erase(world)).toMatchObject({ changed: 1 });
-    expect(await world.count("dispatch_outbox")).toBe(1);
-    expect(await world.breaches()).toEqual([]);
-  });
+      expect(await cron.run()).toEqual([2]);
+      expect(await world.row(1)).toMatchObject({ reason_code: "dispatch.expired.cancelled" });
+      expect(await erase(world)).toMatchObject({ changed: 1 });
+      expect(await world.count("dispatch_outbox")).toBe(1);
+      expect(await world.breaches()).toEqual([]);
+    },
+  );
 
   rareTest("a runner that had found the running message late makes no copy", async () => {
     await using world = await open();

@@ -1,10 +1,10 @@
 /** What an operator sees of a destination that fails, and can do about it. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { circuitTopic } from "../../../src/store/delivery.ts";
 import { CIRCUIT, FAILED, filled, settleAll } from "../../fixtures/store/circuits.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { OK, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

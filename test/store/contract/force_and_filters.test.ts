@@ -1,9 +1,9 @@
 /** Forced changes of leased messages, and the messages that a bulk retry leaves out. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Selection } from "../../../src/store/view.ts";
 import { audit, BY, finish, FIRST, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, only } from "../../support/world.ts";
 
 forEachEngine((open) => {

@@ -1,9 +1,9 @@
 /** A library worker leaves the overdue messages of other kinds to a runner, while there is one. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { times } from "../../fixtures/store/guards.ts";
 import { RUN, startCron, workerPass } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { request, type World } from "../../support/world.ts";
 
 const RUNNER = { holder: "desk 9 9", enter: RUN };

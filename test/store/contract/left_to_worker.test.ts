@@ -1,10 +1,10 @@
 /** The overdue messages of a worker's kinds are left to that worker for a minute. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { workerPath } from "../../../src/store/runners.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { RUN, workerPass } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import type { World } from "../../support/world.ts";
 
 const BILLING = { holder: "shop 8 1", enter: { ...RUN, path: workerPath(["invoice"]) } };

@@ -1,11 +1,11 @@
 /** The database itself refuses what the lifecycle does not allow, whoever writes the SQL. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { EDGES, REASONS, STATUSES, type Status } from "../../../src/core/lifecycle.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { BY } from "../../fixtures/store/guards.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 
 type Columns = Readonly<Record<string, string | number | null>>;
 
@@ -56,7 +56,7 @@ async function accepts(world: World, columns: Columns): Promise<boolean> {
 }
 
 forEachEngine((open) => {
-  test.each(matrix(1, [...STATUSES]))(
+  testMatrix(1, [...STATUSES])(
     "from %s, exactly the transitions of EDGES are accepted",
     async (from) => {
       await using world = await open();

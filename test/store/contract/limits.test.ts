@@ -1,9 +1,9 @@
 /** How much a destination gets, how often, and which one gets a free slot. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { claiming, settlement, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

@@ -2,7 +2,7 @@
  * Every way in which a message can end undelivered, and who is told. A row names the move that it
  * makes, so a new move to `dead_letter` or `expired` fails the first test until it has a row.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { EDGES, shortReason } from "../../../src/core/lifecycle.ts";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
@@ -12,7 +12,7 @@ import { hold } from "../../fixtures/store/guards.ts";
 import { alertsIn, BOTH_EVENTS, startCron, workerPass } from "../../fixtures/store/losses.ts";
 import { POLICY } from "../../support/basics.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { matrix } from "../../support/matrix.ts";
+import { test, testMatrix } from "../../support/matrix.ts";
 import { CIRCUIT, FAILED, HOLDER, only, REPORT, request, type World } from "../../support/world.ts";
 
 const REJECTED: Outcome = { kind: "rejected", report: REPORT, error: "HTTP 400" };
@@ -187,7 +187,7 @@ test("every move that ends a message undelivered has a row", () => {
 });
 
 forEachEngine((open) => {
-  test.each(matrix(4, ROWS))("%s, by %s. Alert: %s. Copy: %s", async (...row) => {
+  testMatrix(4, ROWS)("%s, by %s. Alert: %s. Copy: %s", async (...row) => {
     const [move, , alert, copy, play] = row;
     await using world = await open();
     const cron = await startCron(world);

@@ -1,5 +1,5 @@
 /** Moves from each engine to each. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import {
   advance,
   audit,

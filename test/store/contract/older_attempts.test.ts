@@ -1,9 +1,9 @@
 /** A message waits while a replaced or cancelled message of its dedup key has a live claim. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import {
   CIRCUIT,
   FAILED,

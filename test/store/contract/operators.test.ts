@@ -1,5 +1,5 @@
 /** What operators and consumers change. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { circuitTopic } from "../../../src/store/delivery.ts";
 import {
   audit,
@@ -16,7 +16,7 @@ import {
   SEAT,
 } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

@@ -1,9 +1,9 @@
 /** The order of a key. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { AT_ONCE, BY, hold } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, OK, only, settlement, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

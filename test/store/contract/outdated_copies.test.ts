@@ -1,10 +1,10 @@
 /** A waiting fallback copy ends once its key has newer news, or is cancelled. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { apply } from "../../../src/app/operator/operations.ts";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, OK, only, REPORT, type World } from "../../support/world.ts";
 
 const SETTINGS = {

@@ -1,9 +1,9 @@
 /** Who gets a free slot: priorities, the turns of destinations, and claims that are made ahead. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { type Claim, FAILED, only, type World } from "../../support/world.ts";
-import { matrix } from "../../support/matrix.ts";
+import { test, testMatrix } from "../../support/matrix.ts";
 
 const LEVELS = {
   priorities: new Map([
@@ -57,16 +57,14 @@ forEachClaimPath(
         ]);
       });
 
-      test.each(
-        matrix(2, [
-          [60, 1],
-          [60, 20],
-          [60, 60],
-          [600, 1],
-          [600, 20],
-          [600, 300],
-        ]),
-      )("finds its message beside a backlog of %i for %i", async (size, count) => {
+      testMatrix(2, [
+        [60, 1],
+        [60, 20],
+        [60, 60],
+        [600, 1],
+        [600, 20],
+        [600, 300],
+      ])("finds its message beside a backlog of %i for %i", async (size, count) => {
         // SQLite searches by kind beside a large backlog of a lower priority.
         const byDestination =
           size > 64 ? (["one by one", "with a pace", "in a batch"] as const) : [];
@@ -154,7 +152,7 @@ forEachClaimPath(
     });
 
     describe("destinations", () => {
-      test.each(matrix(1, [2, 8, 30]))("take turns with %i older backlogs", async (count) => {
+      testMatrix(1, [2, 8, 30])("take turns with %i older backlogs", async (count) => {
         await using world = await open(...(count > 16 ? SEVERAL_LEVELS : SEVERAL_KINDS));
         const backlog = times(count * 6, (n) => `busy-${n % count}`);
         await add(world, "news", backlog);

@@ -1,8 +1,8 @@
 /** Which message probes an open circuit, so that messages that always fail hold up no others. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { type Claim, FAILED, OK, only, type World } from "../../support/world.ts";
 
 /** Opens the circuit with messages 1 to 5, and leaves 6 to 8 untried behind them. */

@@ -1,10 +1,10 @@
 /** Pauses after a 429, a route's own limits, and lanes that a runner skips. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { RouteLimits } from "../../../src/store/delivery.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import {
   CIRCUIT,
   CLAIM,

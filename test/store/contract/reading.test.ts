@@ -1,5 +1,5 @@
 /** Finding, listing and following messages. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { FREE } from "../../../src/diagnostics/explain_context.ts";
 import type { PageQuery, Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../support/engines.ts";
@@ -13,7 +13,7 @@ import {
   seqsOf,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, only } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

@@ -1,7 +1,7 @@
 /** A replacement keeps the place of the message that it replaces, if both are due. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { beginBookmark } from "../../fixtures/postgres/bookmark.ts";
 import { callEnqueue } from "../../fixtures/postgres/program.ts";
 import { T0 } from "../../support/basics.ts";

@@ -1,5 +1,5 @@
 /** What a sweep deletes, and what it keeps. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachEngine } from "../../support/engines.ts";
 import {
   attempt,
@@ -11,7 +11,7 @@ import {
   sweep,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

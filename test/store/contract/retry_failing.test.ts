@@ -1,5 +1,5 @@
 /** The filters `failing` and `scheduled`, what a retry does with them, and rescheduling. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
 import type { ChangeManyOptions } from "../../../src/store/operations.ts";
@@ -7,7 +7,7 @@ import type { Selection } from "../../../src/store/view.ts";
 import { audit, FIRST, finish, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, OK, only, type World } from "../../support/world.ts";
 
 const OPENS = { circuit: { failures: 1, cooldownS: 60 } };

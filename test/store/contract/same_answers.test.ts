@@ -16,6 +16,7 @@ import { TenantScenario } from "../../fixtures/store/comparison/tenants.ts";
 import { SqliteWorld } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import type { World } from "../../support/world.ts";
+import { scaled } from "../../support/long.ts";
 
 /** The engines draw these in different orders. The payload contains some of them. */
 const DRAWN = new Set(["lock_token", "ack_token", "payload"]);
@@ -25,7 +26,7 @@ const HISTORY = `SELECT o.seq, t.previous_status, t.status, t.reason_code, t.rea
   FROM status_transitions t JOIN dispatch_outbox o ON o.id = t.entity_id ORDER BY o.seq, t.id`;
 
 const seeds = (count: number): number[] =>
-  times(Number(process.env["TEST_SEEDS"] ?? count), (n) => n + 1);
+  times(Number(process.env["TEST_SEEDS"] ?? scaled(count)), (n) => n + 1);
 
 test.each(seeds(4))("both engines give the same answers in scenario %d", (seed) =>
   compare((world) => new LifecycleScenario(world, seed), 200),

@@ -1,9 +1,9 @@
 /** Each occurrence of a schedule becomes one message. The clock starts at midnight, UTC. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { rawBody } from "../../../src/core/envelope.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, request, type World } from "../../support/world.ts";
 
 const HOUR = 3_600;

@@ -1,5 +1,5 @@
 /** What the page asks about many messages. A short reach stands for a large database. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { STATUSES } from "../../../src/core/lifecycle.ts";
 import type { ChangeManyOptions } from "../../../src/store/operations.ts";
@@ -7,7 +7,7 @@ import type { Searcher } from "../../../src/store/search/search.ts";
 import type { Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { attempt, DAY_S, many, OPERATOR, REJECTED, seqsOf } from "../../fixtures/store/reading.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 

@@ -1,10 +1,10 @@
 /** Occurrences or reminders that replace each other end in a dead letter if they keep failing. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Dispatch, Outcome } from "../../../src/core/dispatch.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { alertsIn } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { FAILED, OK, only, REPORT, type World } from "../../support/world.ts";
 
 /** One message is retried after 1, 2 and 4 minutes, and so for 7 minutes. */
@@ -108,13 +108,11 @@ forEachEngine((open) => {
     expect(await minutesToDeadLetter(world, cron)).toBe(3);
   });
 
-  test.each(
-    matrix(1, [
-      ["was cancelled", (world) => world.store.cancel({ seq: 4 }, BY_ME)],
-      ["was purged", (world) => world.sql("DELETE FROM dispatch_outbox")],
-      ["has expired", expireUnfinished],
-    ]),
-  )("a message begins a new series if the failing one %s", async (_, end) => {
+  testMatrix(1, [
+    ["was cancelled", (world) => world.store.cancel({ seq: 4 }, BY_ME)],
+    ["was purged", (world) => world.sql("DELETE FROM dispatch_outbox")],
+    ["has expired", expireUnfinished],
+  ])("a message begins a new series if the failing one %s", async (_, end) => {
     await using world = await open();
     await failReports(world, 4);
     await end(world);

@@ -1,11 +1,11 @@
 /** Each occurrence of a stored schedule becomes one message. The clock starts at midnight, UTC. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { rawBody } from "../../../src/core/envelope.ts";
 import { advanceStored } from "../../../src/core/stored_schedule.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { schedulesOf } from "../../fixtures/store/stored_schedules.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, type World } from "../../support/world.ts";
 
 const HOUR = 3_600;

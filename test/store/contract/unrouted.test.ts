@@ -1,8 +1,8 @@
 /** A large backlog without a route changes how claims search, but not what they may take. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { forEachEngine } from "../../support/engines.ts";
 import { GUARDS, STRICT, times } from "../../fixtures/store/guards.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { claiming, settlement, type World } from "../../support/world.ts";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { T0 } from "../../support/basics.ts";

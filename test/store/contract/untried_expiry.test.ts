@@ -1,12 +1,12 @@
 /** When a message that expires without an attempt raises an alert, and when it stays quiet. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
 import { advance, BY, finish, move } from "../../fixtures/store/changes.ts";
 import { Cron } from "../../fixtures/store/cron.ts";
 import { EVERYTHING, hold, times } from "../../fixtures/store/guards.ts";
 import { alertsIn, dispatchSettings, startCron, workerPass } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { CIRCUIT, FAILED, HOLDER, only, REPORT, request, type World } from "../../support/world.ts";
 
 const HOUR = 3_600;
@@ -239,7 +239,7 @@ const CASES: Case[] = [
 ];
 
 forEachEngine((open) => {
-  test.each(matrix(2, CASES).map(([name, play, more]) => ({ name, play, more })))(
+  testMatrix(2, CASES).map(([name, play, more]) => ({ name, play, more }))(
     "when a message expires untried $name",
     async ({ play, more }) => {
       await using world = await open();

@@ -1,8 +1,8 @@
 /** `keep_while_unfinished` in the store, and through each engine's SQL interface. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { BY, finish, FIRST, move, RETRY } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, OK, only, type World } from "../../support/world.ts";
 
 const SINGLE = { dedup_key: "k", on_duplicate: "keep_while_unfinished" } as const;

@@ -1,5 +1,5 @@
 /** When schedules fire, and which expressions and zones are refused. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import * as fc from "fast-check";
 import { errorText } from "../../../src/core/format.ts";
 import {
@@ -10,7 +10,7 @@ import {
 } from "../../../src/core/recurrence.ts";
 import { occurrenceOf, scheduleRunId } from "../../../src/core/stored_text.ts";
 import { fixedZone } from "../../../src/core/time_zones.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const LOCAL = fixedZone(5.5 * 3_600);
 const at = (time: string) => Date.parse(`${time}Z`) / 1_000;

@@ -1,8 +1,8 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { closeSync, constants, openSync, symlinkSync, writeSync } from "node:fs";
 import { copyAcl, libc, openPoll } from "../../../src/platform/libc.ts";
 import { scratch } from "../../support/basics.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const c = libc();
 

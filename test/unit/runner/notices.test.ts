@@ -1,9 +1,9 @@
 /** What a runner remembers of the problems of single destinations. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import type { Event } from "../../../src/runner/events.ts";
 import { Notices } from "../../../src/runner/notices.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import type { World } from "../../support/world.ts";
 
 const PROBLEMS: Record<string, Event> = {

@@ -4,7 +4,7 @@ import { Document } from "yaml";
 import { parsePlain } from "../../../src/settings/yaml.ts";
 import { settings } from "../../fixtures/settings/values.ts";
 import { careful, problems, quick } from "./scratch.ts";
-import { scaled } from "../../support/matrix.ts";
+import { scaled } from "../../support/long.ts";
 
 /** Files in which YAML has room to differ. Both parsers must read the same settings. */
 const FINE: readonly string[] = [

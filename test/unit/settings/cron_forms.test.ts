@@ -1,5 +1,5 @@
 /** Cron as people write it: full names, and the day rule of Vixie cron. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import * as fc from "fast-check";
 import { checkCron, recurrenceOf } from "../../../src/core/recurrence.ts";
 import { scheduleIn } from "../../../src/core/schedule.ts";
@@ -7,7 +7,7 @@ import { fixedZone } from "../../../src/core/time_zones.ts";
 import { advice } from "../../../src/settings/advice.ts";
 import { placeOf } from "../../../src/settings/file.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const DAY = 86_400;
 

@@ -1,10 +1,10 @@
 /** Follows the hint for each likely mistake, and compares the result with the intended settings. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { parse, stringify } from "yaml";
 import { strayWarnings } from "../../../src/settings/characters.ts";
 import { settingsSchema } from "../../../src/settings/json_schema.ts";
 import { careful, problems, quick } from "./scratch.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 type Tree = Record<string, unknown>;
 

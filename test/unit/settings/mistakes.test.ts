@@ -1,7 +1,7 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { SettingsError } from "../../../src/settings/mistakes.ts";
 import { careful, problems, quick } from "./scratch.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 /** A file and all mistakes in it. */
 const WRONG: readonly (readonly [string, ...string[]])[] = [

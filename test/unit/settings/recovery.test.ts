@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import type { Settings } from "../../../src/settings/settings.ts";
 import { settings } from "../../fixtures/settings/values.ts";
 import { careful, explained } from "./scratch.ts";
-import { scaled } from "../../support/matrix.ts";
+import { scaled } from "../../support/long.ts";
 
 const DEFAULT = "/home/me/.local/state/outbox/outbox.db";
 

@@ -1,7 +1,7 @@
 /** A typing error in the YAML is reported on its own line. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { skeleton } from "../../../src/settings/skeleton.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 import { explained, problems } from "./scratch.ts";
 
 const WRITTEN = `database: "queue.db"

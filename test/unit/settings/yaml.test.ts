@@ -2,12 +2,12 @@
  * Which files need no second parser. What Bun's parser alone reads must be what `yaml` reads, to
  * the last value.
  */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import * as fc from "fast-check";
 import { parseDocument } from "yaml";
 import { parsePlain } from "../../../src/settings/yaml.ts";
 import { problems, quick } from "./scratch.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { rareTest, test } from "../../support/matrix.ts";
 
 const isPlain = (text: string): boolean => parsePlain(text) !== null;
 

@@ -1,5 +1,5 @@
 /** No cut leaves a part of a secret, and rules that fail leave no text. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { buildLibrary } from "../../../scripts/build/library.ts";
 import { createCapture } from "../../../src/transport/command/capture.ts";
@@ -7,18 +7,18 @@ import { hideInOutput, loadHider } from "../../../src/transport/hide_secrets.ts"
 import { storedText } from "../../../src/transport/http/response.ts";
 import { describeThrown } from "../../../src/transport/thrown.ts";
 import { scratch } from "../../support/basics.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 
 /** Only the secrets have a Z or a Q. */
 const SECRET_PART = /[ZQ]/;
 const WRITER = { env: { API_TOKEN: "ZQZ1QQZ2ZZQ3" }, cwd: "." };
-const LEAKS = matrix(2, [
+const LEAKS = [
   "got ZQZ1QQZ2ZZQ3 back",
   "at https://app:QQZZ4QQZZ@crm.example/",
   'with {"api_key": "QZ5QZ QZQZ"}',
   "with password=QZ6QZQZQZ and",
   "Authorization: Bearer QZ7QZQZQZ",
-]);
+];
 
 /** Returns a text for each place within the leak at which a cut at `cutAt` can fall. */
 function acrossCut(leak: string, cutAt: number, restLength: number): string[] {
@@ -36,7 +36,7 @@ async function captured(text: string, limit: number): Promise<string> {
   return head + tail + stderr;
 }
 
-test.each(LEAKS)(
+testMatrix(2, LEAKS)(
   "no cut of a command's output or a response leaves a part of: %s",
   async (leak) => {
     for (const text of [...acrossCut(leak, 100, 300), ...acrossCut(leak, 300, 100)]) {

@@ -1,12 +1,12 @@
 /** The stack trace and the last error of a handler's attempt, when they are too long. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { withoutSecrets } from "../../../src/app/messages/secrets.ts";
 import { plainReport } from "../../../src/core/dispatch.ts";
 import { errorLine } from "../../../src/core/error_line.ts";
 import { cutError } from "../../../src/core/transition.ts";
 import { handlerTransport } from "../../../src/transport/handler.ts";
 import { handClock } from "../../support/basics.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 
 /** Returns the two texts that are stored for an attempt that throws this value. */
 async function stored(thrown: unknown): Promise<{ trace: string; lastError: string }> {
@@ -36,34 +36,29 @@ test("a short chain is stored whole, and its last error is the message alone", a
   });
 });
 
-test.each(
-  matrix(1, [
-    ["a long message", () => errorWith(long("one"), errorWith("two", errorWith("three")))],
-    ["long causes", () => errorWith(long("one"), errorWith(long("two"), errorWith(long("three"))))],
-    ["emoji", () => errorWith(long("one", "😀"), errorWith(long("two.", "😀"), "three"))],
-    ["NUL", () => errorWith(long("one", "x\0"), errorWith(long("two", "\0"), "three"))],
-    [
-      "a huge message",
-      () => errorWith(long("one", "a://b:".repeat(200)), errorWith("two", "three")),
-    ],
-    [
-      "an AggregateError",
-      () => new AggregateError([errorWith(long("two")), errorWith("three")], long("one")),
-    ],
-    [
-      "a cycle",
-      () => {
-        const innermost = errorWith("three");
-        innermost.cause = errorWith(long("one"), errorWith(long("two"), innermost));
-        return innermost.cause;
-      },
-    ],
-    [
-      "a cause that cannot be read",
-      () => errorWith(long("one"), errorWith("two", unreadable(errorWith("three"), "cause"))),
-    ],
-  ]),
-)("each error of a chain is kept: %s", async (_, make) => {
+testMatrix(1, [
+  ["a long message", () => errorWith(long("one"), errorWith("two", errorWith("three")))],
+  ["long causes", () => errorWith(long("one"), errorWith(long("two"), errorWith(long("three"))))],
+  ["emoji", () => errorWith(long("one", "😀"), errorWith(long("two.", "😀"), "three"))],
+  ["NUL", () => errorWith(long("one", "x\0"), errorWith(long("two", "\0"), "three"))],
+  ["a huge message", () => errorWith(long("one", "a://b:".repeat(200)), errorWith("two", "three"))],
+  [
+    "an AggregateError",
+    () => new AggregateError([errorWith(long("two")), errorWith("three")], long("one")),
+  ],
+  [
+    "a cycle",
+    () => {
+      const innermost = errorWith("three");
+      innermost.cause = errorWith(long("one"), errorWith(long("two"), innermost));
+      return innermost.cause;
+    },
+  ],
+  [
+    "a cause that cannot be read",
+    () => errorWith(long("one"), errorWith("two", unreadable(errorWith("three"), "cause"))),
+  ],
+])("each error of a chain is kept: %s", async (_, make) => {
   const { trace, lastError } = await stored(make());
   for (const text of [trace, lastError]) {
     expect(text).toMatch(/one[^]*two[^]*three/);

@@ -2,14 +2,14 @@
  * Command lines that nobody would write: the parser answers each with a decision or a usage error,
  * never with anything else.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import * as fc from "fast-check";
 import { parse } from "../../../fixtures/cli/commands.ts";
 import { COMMON } from "../../../../src/cli/args/flags.ts";
 import type { Command } from "../../../../src/cli/args/command.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
 import { lines } from "../../../fixtures/cli/lines.ts";
-import { rareTest } from "../../../support/matrix.ts";
+import { rareTest, test } from "../../../support/matrix.ts";
 import { detailsOf } from "../../../support/properties.ts";
 
 type Parser = typeof parse;

@@ -1,10 +1,10 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { errorText, jsonLine, relative } from "../../../../src/core/format.ts";
 import { warn } from "../../../../src/cli/terminal/output.ts";
 import { cut, table } from "../../../../src/cli/screens/text_table.ts";
 import { copyable, escapeControls, quoted } from "../../../../src/core/text.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
-import { rareTest } from "../../../support/matrix.ts";
+import { rareTest, test } from "../../../support/matrix.ts";
 
 describe("escapeControls()", () => {
   test.each([

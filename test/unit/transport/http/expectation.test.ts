@@ -1,8 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import type { Outcome } from "../../../../src/core/dispatch.ts";
 import { message, receiver, SEND, transport } from "./receiver.ts";
-import { rareTest } from "../../../support/matrix.ts";
+import { rareTest, test } from "../../../support/matrix.ts";
 
 const OK = { expect: { ok: true } };
 const MIB = 1_048_576;

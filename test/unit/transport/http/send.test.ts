@@ -1,4 +1,4 @@
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Webhook } from "standardwebhooks";
@@ -6,7 +6,7 @@ import type { Outcome } from "../../../../src/core/dispatch.ts";
 import type { Network } from "../../../../src/transport/http/network.ts";
 import { directory, removeAll, write } from "../../settings/scratch.ts";
 import { ID, LOOPBACK, message, receiver, SEND, transport } from "./receiver.ts";
-import { rareTest } from "../../../support/matrix.ts";
+import { rareTest, test } from "../../../support/matrix.ts";
 
 afterAll(removeAll);
 

@@ -1,10 +1,10 @@
 /** What the settings and a message become on the wire. */
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect } from "bun:test";
 import * as fc from "fast-check";
 import { join } from "node:path";
 import { directory, removeAll, write } from "../../settings/scratch.ts";
 import { ID, message, receiver, SEND, transport } from "./receiver.ts";
-import { rareTest } from "../../../support/matrix.ts";
+import { rareTest, test } from "../../../support/matrix.ts";
 
 const server = receiver();
 afterAll(() => {

@@ -1,7 +1,7 @@
 /** The secrets that a job's report hides, and the errors that it leaves readable. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { withSecretsHidden } from "../../../../src/transport/secrets/output_secrets.ts";
-import { matrix, rareTest } from "../../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../../support/matrix.ts";
 
 const hidden = (text: string, env = {}, command: string[] = []) =>
   withSecretsHidden([text], { env, cwd: `${import.meta.dir}/../..` }, command)[0];
@@ -252,43 +252,39 @@ test.each([
   expect(hidden(`bad (${value})`, {}, ["env", `${name}=${value}`, "job"])).toBe(shown);
 });
 
-test.each(
-  matrix(2, [
-    ["key = horse-battery-77", "key = [hidden]"],
-    ["bad setting: key=horse-battery-77 in a.conf", "bad setting: key=[hidden] in a.conf"],
-    ['  Key = "horse battery staple"', "  Key = [hidden]"],
-    ["export KEY=horse_battery_77", "export KEY=[hidden]"],
-    ["key = correct-horse", "key = [hidden]"],
-    ["key = correcthorsebatterystaple", "key = [hidden]"],
-    ["-key = hunter2\n+key = Summer2024!", "-key = [hidden]\n+key = [hidden]"],
-    ["key = /JalrXUtnFEMI7K7MDENG/bPxRfiCYEXAMPLEKEY", "key = [hidden]"],
-    ["tool --key=tulip-Garden7 failed", "tool --key=[hidden] failed"],
-    ["key = horse-battery-77\nbad horse-battery-77", "key = [hidden]\nbad [hidden]"],
-  ]),
-)("the value of a bare key in %j is hidden", (output, shown) => {
+testMatrix(2, [
+  ["key = horse-battery-77", "key = [hidden]"],
+  ["bad setting: key=horse-battery-77 in a.conf", "bad setting: key=[hidden] in a.conf"],
+  ['  Key = "horse battery staple"', "  Key = [hidden]"],
+  ["export KEY=horse_battery_77", "export KEY=[hidden]"],
+  ["key = correct-horse", "key = [hidden]"],
+  ["key = correcthorsebatterystaple", "key = [hidden]"],
+  ["-key = hunter2\n+key = Summer2024!", "-key = [hidden]\n+key = [hidden]"],
+  ["key = /JalrXUtnFEMI7K7MDENG/bPxRfiCYEXAMPLEKEY", "key = [hidden]"],
+  ["tool --key=tulip-Garden7 failed", "tool --key=[hidden] failed"],
+  ["key = horse-battery-77\nbad horse-battery-77", "key = [hidden]\nbad [hidden]"],
+])("the value of a bare key in %j is hidden", (output, shown) => {
   expect(hidden(output)).toBe(shown);
 });
 
-test.each(
-  matrix(2, [
-    "key = 42",
-    "Duplicate key = order-12345, skipping",
-    "key = 1234567890",
-    "key = customerId",
-    "key = /etc/ssl/private/site-2027.pem",
-    "NoSuchKey: Bucket=backups Key=db/2027-01-08/dump-v2.sql.gz",
-    "cache miss key=user:42:profile",
-    "msg=upload key=backups2027\nbucket backups2027 not found",
-    "no row with key=2027-01-08T03:00:00Z",
-    "failed (key=1234567,table=orders)",
-    "LINE 1: SELECT * FROM settings WHERE key = 'site-title';",
-    "The duplicate key = (1234, 5678).",
-    "WHERE key = :setting",
-    '    key = row["id2"]',
-    "    rows.sort(key=operator.itemgetter(1))",
-    "sort --key=2,2n",
-  ]),
-)("the bare key in %j stays readable", (error) => {
+testMatrix(2, [
+  "key = 42",
+  "Duplicate key = order-12345, skipping",
+  "key = 1234567890",
+  "key = customerId",
+  "key = /etc/ssl/private/site-2027.pem",
+  "NoSuchKey: Bucket=backups Key=db/2027-01-08/dump-v2.sql.gz",
+  "cache miss key=user:42:profile",
+  "msg=upload key=backups2027\nbucket backups2027 not found",
+  "no row with key=2027-01-08T03:00:00Z",
+  "failed (key=1234567,table=orders)",
+  "LINE 1: SELECT * FROM settings WHERE key = 'site-title';",
+  "The duplicate key = (1234, 5678).",
+  "WHERE key = :setting",
+  '    key = row["id2"]',
+  "    rows.sort(key=operator.itemgetter(1))",
+  "sort --key=2,2n",
+])("the bare key in %j stays readable", (error) => {
   expect(hidden(error)).toBe(error);
 });
 

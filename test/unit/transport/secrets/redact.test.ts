@@ -1,9 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import * as fc from "fast-check";
 import { formEncoded } from "../../../../src/core/http_text.ts";
 import { redactor } from "../../../../src/transport/secrets/redact.ts";
 import { storedText } from "../../../../src/transport/http/response.ts";
-import { rareTest } from "../../../support/matrix.ts";
+import { rareTest, test } from "../../../support/matrix.ts";
 
 const NAMES: Record<string, string> = {
   "&": "amp",

@@ -1,7 +1,7 @@
 /** The login in the debug output of a mail client. The transcripts are those of real clients. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { withSecretsHidden } from "../../../../src/transport/secrets/output_secrets.ts";
-import { matrix } from "../../../support/matrix.ts";
+import { testMatrix } from "../../../support/matrix.ts";
 
 const hidden = (text: string) => withSecretsHidden([text], { env: {}, cwd: "/" }, [])[0];
 
@@ -54,7 +54,7 @@ curl: (67) Login denied`,
   ["JSON", (_, user, password) => JSON.stringify({ log: `AUTH LOGIN\n${user}\n${password}\n` })],
 ];
 
-test.each(matrix(2, CLIENTS))("the login that %s prints is hidden", (_, transcript) => {
+testMatrix(2, CLIENTS)("the login that %s prints is hidden", (_, transcript) => {
   for (const password of ["pw", "hunter2", "Summer2024", "Käse und Brot", "correct".repeat(9)]) {
     const sent = [`\0ann\0${password}`, "ann", password].map((text) =>
       Buffer.from(text).toString("base64"),
@@ -63,27 +63,23 @@ test.each(matrix(2, CLIENTS))("the login that %s prints is hidden", (_, transcri
   }
 });
 
-test.each(
-  matrix(0, [
-    [String.raw` -> AUTH PLAIN \0ann\0two words`, String.raw` -> AUTH PLAIN \0ann\0[hidden]`],
-    ["<-  334 Password:\n -> two words\n<** 535 no", "<-  334 Password:\n -> [hidden]\n<** 535 no"],
-    ["> AUTH PLAIN AGFubgB0dWxpcC1HYX...", "> AUTH PLAIN [hidden]..."],
-    [`> AUTH XOAUTH2 ${btoa("user=ann\x01auth=Bearer a\x01\x01")}`, "> AUTH XOAUTH2 [hidden]"],
-    [`> AUTH PLAIN ${btoa("\0ann\0K\xe4se")}`, "> AUTH PLAIN [hidden]"],
-  ]),
-)("%j is hidden", (output, shown) => {
+testMatrix(0, [
+  [String.raw` -> AUTH PLAIN \0ann\0two words`, String.raw` -> AUTH PLAIN \0ann\0[hidden]`],
+  ["<-  334 Password:\n -> two words\n<** 535 no", "<-  334 Password:\n -> [hidden]\n<** 535 no"],
+  ["> AUTH PLAIN AGFubgB0dWxpcC1HYX...", "> AUTH PLAIN [hidden]..."],
+  [`> AUTH XOAUTH2 ${btoa("user=ann\x01auth=Bearer a\x01\x01")}`, "> AUTH XOAUTH2 [hidden]"],
+  [`> AUTH PLAIN ${btoa("\0ann\0K\xe4se")}`, "> AUTH PLAIN [hidden]"],
+])("%j is hidden", (output, shown) => {
   expect(hidden(output)).toBe(shown);
 });
 
-test.each(
-  matrix(2, [
-    "< 250-AUTH PLAIN LOGIN XOAUTH2\n< 250-STARTTLS\n< 250 8BITMIME",
-    "AUTH LOGIN failed\nreason: disk\nstatus: Rejected\nport: 2525",
-    "250 AUTH LOGIN PLAIN",
-    "504 AUTH PLAIN unsupported",
-    "AUTH PLAIN authentication failed: 535",
-    "rows: 334\nid: YW5u",
-  ]),
-)("%j stays readable", (error) => {
+testMatrix(2, [
+  "< 250-AUTH PLAIN LOGIN XOAUTH2\n< 250-STARTTLS\n< 250 8BITMIME",
+  "AUTH LOGIN failed\nreason: disk\nstatus: Rejected\nport: 2525",
+  "250 AUTH LOGIN PLAIN",
+  "504 AUTH PLAIN unsupported",
+  "AUTH PLAIN authentication failed: 535",
+  "rows: 334\nid: YW5u",
+])("%j stays readable", (error) => {
   expect(hidden(error)).toBe(error);
 });

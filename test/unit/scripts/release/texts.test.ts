@@ -68,6 +68,31 @@ describe("CHANGELOG.md", () => {
     expect(entryOf(changelog, "1.0.0")).toBeNull();
     expect(entryOf(changelog, "1.1")).toBeNull();
   });
+
+  const linked =
+    "[a](docs/upgrading.md#rolling-back), [c](#100), [d](https://d.example/e) and `f[0](g)`";
+  const withLinks = `## [1.1.0] - 2026-12-24\n\n${linked}\n`;
+  test("links an entry to the files of its release, because its notes stand alone", () => {
+    const files = "https://github.com/me/outbox/blob/v1.1.0";
+    expect(entryOf(withLinks, "1.1.0", "me/outbox")?.text).toBe(
+      `[a](${files}/docs/upgrading.md#rolling-back), [c](${files}/CHANGELOG.md#100), [d](https://d.example/e) and \`f[0](g)\``,
+    );
+  });
+
+  test("keeps the links of an entry as they are if there is no repository", () => {
+    expect(entryOf(withLinks, "1.1.0", "")?.text).toBe(linked);
+  });
+
+  test("begins each released entry with its gains, and links it to its upgrade steps", () => {
+    const text = textOf("CHANGELOG.md");
+    const released = [...text.matchAll(/^## \[(.+)\] - \d/gm)].map(([, name = ""]) => name);
+    expect(released).toContain("0.1.0");
+    for (const name of released) {
+      const notes = entryOf(text, name, "")?.text;
+      expect(notes).toMatch(/^[^#-]/);
+      expect(notes).toContain(`](docs/reference/upgrading.md#${name.replaceAll(".", "")})`);
+    }
+  });
 });
 
 test.each([

@@ -454,17 +454,22 @@ describe("the warnings in the manual are true:", () => {
     ).toContain('"delivered":1');
   });
 
-  test("BUN_OPTIONS and BUN_BE_BUN make it run other code, and BUN_INSPECT opens a debugger", () => {
+  test("BUN_OPTIONS makes it run other code, BUN_INSPECT opens a debugger, and BUN_BE_BUN stops it", () => {
     using reader = new Reader();
     reader.write("~/other.ts", 'console.log("other code");\n');
     expect(reader.sh('BUN_OPTIONS="--preload $HOME/other.ts" outbox --version').text).toContain(
       "other code",
     );
-    expect(reader.sh("BUN_BE_BUN=1 outbox ~/other.ts").text).toContain("other code");
-    // It waits for whoever connects.
+    for (const args of ["~/other.ts", "exec --kind a --to b -- echo other code"]) {
+      const { code, text } = reader.sh(`BUN_BE_BUN=1 outbox ${args}`);
+      expect([code, text]).toEqual([70, expect.stringContaining("BUN_BE_BUN is set")]);
+      expect(text).not.toContain("other code");
+    }
+    // It waits for whoever connects. Below a package.json, Bun's debugger would exit 70 instead.
     const debugged = 'BUN_INSPECT="ws+unix://$HOME/debugger?wait=1" outbox --version &';
     expect(
-      reader.sh(`${debugged}\nuntil [ -S "$HOME/debugger" ]; do sleep 0.01; done\nkill $!`).code,
+      reader.sh(`cd\n${debugged}\nuntil [ -S "$HOME/debugger" ]; do sleep 0.01; done\nkill $!`)
+        .code,
     ).toBe(0);
     // What lies in the current directory is no such way.
     reader.write("~/bunfig.toml", `preload = ["./other.ts"]\n`);

@@ -1,51 +1,51 @@
 import { expect, spyOn, test } from "bun:test";
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { files } from "../../../../package.json" with { type: "json" };
 import { compileOutbox } from "../../../../scripts/build/compile.ts";
-import { signed, wrongSignature } from "../../../../scripts/build/mach_o.ts";
+import { wrongSignature } from "../../../../scripts/build/mach_o.ts";
 import { Workstation } from "../../../support/workstation.ts";
 
 const PAGE = 4_096;
 
-/** A program for macOS as small as can be: three load commands, and pages that count up. */
-function program(pages: number): Uint8Array {
+/**
+ * A program for macOS as small as can be: a segment, pages that count up, and room for a signature.
+ */
+function program(pages: number): Buffer {
   const end = pages * PAGE + 16; // what is signed need not end with a page
-  const file = new Uint8Array(end + 64);
+  const room = 20 + 40 + 32 * (pages + 1);
+  const file = Buffer.alloc(end + room);
   for (let at = PAGE; at < end; at += 1) file[at] = at / PAGE;
-  const view = new DataView(file.buffer);
-  const u32 = (at: number, value: number): void => view.setUint32(at, value, true);
-  u32(0, 0xfeedfacf);
-  u32(16, 3);
-  const segment = (at: number, name: string, offset: number, size: number): void => {
-    u32(at, 0x19);
-    u32(at + 4, 72);
-    file.set(Buffer.from(name), at + 8);
-    view.setBigUint64(at + 40, BigInt(offset), true);
-    view.setBigUint64(at + 48, BigInt(size), true);
-  };
-  segment(32, "__TEXT", 0, PAGE);
-  segment(104, "__LINKEDIT", PAGE, file.length - PAGE);
-  u32(176, 0x1d);
-  u32(180, 16);
-  u32(184, end);
-  u32(188, 64);
+  file.writeUInt32LE(0xfeedfacf, 0);
+  file.writeUInt32LE(2, 16);
+  for (const [at, word] of [0x19, 72].entries()) file.writeUInt32LE(word, 32 + 4 * at);
+  for (const [at, word] of [0x1d, 16, end, room].entries()) file.writeUInt32LE(word, 104 + 4 * at);
   return file;
 }
 
-test("an unsigned program gets a valid signature, whatever its length", () => {
-  for (const pages of [1, 2, 7]) {
-    const file = program(pages);
-    expect(wrongSignature(file)).toBe("there is no signature");
-    const made = signed(file, "outbox");
-    expect(wrongSignature(made)).toBeNull();
-    expect(wrongSignature(signed(made, "outbox"))).toBeNull();
-    expect(signed(made, "outbox")).toEqual(made);
+/** The same program with a signature, which has only the fields that the check reads. */
+function signed(pages: number): Buffer {
+  const file = program(pages);
+  const end = pages * PAGE + 16;
+  const index = [0xfade0cc0, file.length - end, 1, 0, 20];
+  const directory = [0xfade0c02, file.length - end - 20, 0, 0, 40, 0, 0, pages + 1, end];
+  for (const [at, word] of [...index, ...directory].entries())
+    file.writeUInt32BE(word, end + 4 * at);
+  file.set([32, 2, 0, Math.log2(PAGE)], end + 56);
+  for (let page = 0; page <= pages; page += 1) {
+    const bytes = file.subarray(page * PAGE, Math.min((page + 1) * PAGE, end));
+    file.set(Bun.SHA256.hash(bytes), end + 60 + 32 * page);
   }
+  return file;
+}
+
+test.each([1, 2, 7])("a program of %d pages is valid only with its signature", (pages) => {
+  expect(wrongSignature(program(pages))).toBe("there is no signature");
+  expect(wrongSignature(signed(pages))).toBeNull();
 });
 
 test("one changed byte is found in any page", () => {
-  const made = signed(program(3), "outbox");
+  const made = signed(3);
   for (const at of [300, PAGE, 2 * PAGE + 5, 3 * PAGE + 15]) {
     const changed = Uint8Array.from(made);
     changed[at] = (changed[at] ?? 0) ^ 1;
@@ -54,12 +54,12 @@ test("one changed byte is found in any page", () => {
 });
 
 test("a signature that covers only a part of the file is invalid", () => {
-  const made = signed(program(3), "outbox");
+  const made = signed(3);
   const view = new DataView(made.buffer, made.byteOffset);
   const directory = 3 * PAGE + 16 + 20;
   view.setUint32(directory + 32, 2 * PAGE);
   expect(wrongSignature(made)).toBe(`it is about ${2 * PAGE} bytes of ${3 * PAGE + 16}`);
-  expect(wrongSignature(Buffer.concat([signed(program(3), "outbox"), Buffer.from("x")]))).toBe(
+  expect(wrongSignature(Buffer.concat([signed(3), Buffer.from("x")]))).toBe(
     "the signature does not end the file",
   );
 });
@@ -69,12 +69,12 @@ test("a file that is not a macOS program is refused", () => {
 });
 
 /** Compiles on a Mac, with a stand-in for the bundler that makes this program. */
-async function compiledOnMacOS(made: Uint8Array): Promise<{ bytes: Uint8Array; mode: number }> {
+async function compiledOnMacOS(made: Buffer): Promise<Buffer> {
   using home = new Workstation();
   const outfile = home.file("outbox");
   const { platform } = process;
   const bundler = spyOn(Bun, "build").mockImplementation(async () => {
-    writeFileSync(outfile, made, { mode: 0o700 });
+    writeFileSync(outfile, made);
     return { success: true, logs: [], outputs: [] };
   });
   Object.defineProperty(process, "platform", { value: "darwin" });
@@ -84,15 +84,14 @@ async function compiledOnMacOS(made: Uint8Array): Promise<{ bytes: Uint8Array; m
     Object.defineProperty(process, "platform", { value: platform });
     bundler.mockRestore();
   }
-  return { bytes: new Uint8Array(readFileSync(outfile)), mode: statSync(outfile).mode & 0o777 };
+  return readFileSync(outfile);
 }
 
-test("a build on macOS repairs a wrong signature, and keeps a valid one", async () => {
-  const repaired = await compiledOnMacOS(program(3));
-  expect([wrongSignature(repaired.bytes), repaired.mode]).toEqual([null, 0o700]);
-
-  const valid = signed(program(3), "a.out");
-  expect((await compiledOnMacOS(valid)).bytes).toEqual(valid);
+test("a build on macOS fails with a wrong signature, and keeps a valid one", async () => {
+  await expect(compiledOnMacOS(program(3))).rejects.toThrow(
+    /^macOS would kill .*: there is no signature$/,
+  );
+  expect(await compiledOnMacOS(signed(3))).toEqual(signed(3));
 });
 
 test("the npm package has the scripts that its build imports", () => {

@@ -3,7 +3,7 @@
  * `import` and `require` load the same file, so each class exists only once.
  */
 import { join } from "node:path";
-import { engines, version } from "../../package.json" with { type: "json" };
+import { version } from "../../package.json" with { type: "json" };
 import * as library from "../../src/index.ts";
 
 const root = join(import.meta.dir, "../..");
@@ -24,10 +24,6 @@ const BUILTINS: Bun.BunPlugin = {
   },
 };
 
-/** npm only warns about `engines`, and Node 20 would fail much later, in the middle of a delivery. */
-const OLD_NODE_CHECK = `if (Promise.withResolvers === undefined)
-  throw new Error("outbox needs Node ${engines.node}, but this is " + process.version + "; upgrade Node");`;
-
 /** Writes the build into the directory, and returns the path of index.cjs. */
 export async function buildLibrary(outdir: string = join(root, "lib")): Promise<string> {
   await Bun.build({
@@ -38,7 +34,7 @@ export async function buildLibrary(outdir: string = join(root, "lib")): Promise<
     format: "cjs",
     plugins: [BUILTINS],
     define: { OUTBOX_VERSION: JSON.stringify(version) },
-    banner: `"use strict";\n${OLD_NODE_CHECK}`,
+    banner: '"use strict";',
     // Node scans for this form to find the named exports of a CommonJS module.
     footer: `0 && (module.exports = { ${Object.keys(library).join(", ")} });`,
   });

@@ -8,13 +8,13 @@ import { basename, join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
 import { installPackages } from "../../test/fixtures/postgres/programs.ts";
 import {
-  BUN_VERSIONS,
   bunPath,
   MODULES,
   nodePath,
   nodeVariable,
   OLDEST_NODE,
   PRISMA_SHOP,
+  REFUSED_BUNS,
   REFUSED_NODES,
   run,
   SQLITE_VERSIONS,
@@ -57,7 +57,7 @@ for (const sqlite of SQLITE_VERSIONS.filter((each) => !existsSync(sqlitePath(eac
   await run([...create, "-c", "conda-forge", `libsqlite=${sqlite}`], root, INSTALL_MS);
 }
 
-for (const bun of BUN_VERSIONS.filter((each) => !existsSync(bunPath(each)))) {
+for (const bun of REFUSED_BUNS.filter((each) => !existsSync(bunPath(each)))) {
   const name = `bun-${process.platform}-${process.arch.replace("arm64", "aarch64")}`;
   const prefix = join(bunPath(bun), "../..");
   mkdirSync(prefix, { recursive: true });

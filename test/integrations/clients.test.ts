@@ -2,11 +2,10 @@
 import { expect, test } from "bun:test";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { scratch } from "../support/basics.ts";
-import { BUN_VERSIONS, bunPath, nodePath, OLDEST_NODE, run } from "./project.ts";
+import { nodePath, OLDEST_NODE, run } from "./project.ts";
 
 function binaryOf(runtime: string): string {
   if (runtime === "bun") return process.execPath;
-  if (runtime.startsWith("1.")) return bunPath(runtime);
   return runtime === "node" ? "node" : nodePath(runtime);
 }
 
@@ -18,8 +17,8 @@ function cases(clients: Record<string, readonly string[]>): [client: string, run
 
 test.each(
   cases({
-    pg: ["bun", ...BUN_VERSIONS, "node", OLDEST_NODE],
-    "Bun.SQL": ["bun", ...BUN_VERSIONS],
+    pg: ["bun", "node", OLDEST_NODE],
+    "Bun.SQL": ["bun"],
     "postgres.js": ["bun", "node"],
     "Drizzle on pg": ["node"],
     "Drizzle on postgres.js": ["node"],

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import full from "../../package.json" with { type: "json" };
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { Project, TARBALLS } from "./packed.ts";
-import { MODULES, nodePath, OLDEST_NODE, REFUSED_NODES } from "./project.ts";
+import { bunPath, MODULES, nodePath, OLDEST_NODE, REFUSED_BUNS, REFUSED_NODES } from "./project.ts";
 
 /** Runs the checks of app/. Arguments: a driver, and a file or connection URL. */
 const SHOP = {
@@ -109,6 +109,21 @@ describe.each([
   test.each(ON_NODE)("delivers on Node %s with %s", (version, driver) =>
     expectDelivery(server, [...node(version), bundle], driver),
   );
+});
+
+// Bun loads the sources of the full package, and the build of the other.
+describe.each(["full", "library"] as const)("the %s package", (tarball) => {
+  test.each([...REFUSED_BUNS])("says that Bun %s is too old", async (version) => {
+    using project = new Project({
+      "imports.js": 'import { OutboxClient } from "outbox"; console.log(OutboxClient);',
+      "requires.cjs": 'require("outbox");',
+    });
+    await project.unpack(TARBALLS[tarball]);
+    for (const program of ["imports.js", "requires.cjs"])
+      await expect(project.run(bunPath(version), program)).rejects.toThrow(
+        `error: outbox needs Bun ${full.engines.bun}, but this is ${version}; upgrade Bun`,
+      );
+  });
 });
 
 describe("the library-only package", () => {

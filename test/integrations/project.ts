@@ -23,8 +23,8 @@ export function nodeVariable(version: string): string {
   return `TEST_NODE_${parseInt(version)}`;
 }
 
-/** The oldest supported Bun, the last one that binds names differently, and the next. */
-export const BUN_VERSIONS = ["1.3.0", "1.4.3", "1.4.5"] as const;
+/** The library refuses to load on these. The oldest supported Bun is the one that runs the tests. */
+export const REFUSED_BUNS = ["1.3.0", "1.4.5"] as const;
 export const SQLITE_VERSIONS = ["3.39.4", "3.42.0"] as const;
 
 export function bunPath(version: string): string {

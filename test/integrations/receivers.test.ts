@@ -4,22 +4,20 @@ import { join } from "node:path";
 import { lookupScenarios } from "../fixtures/receivers/lookup_scenarios.ts";
 import { startNetwork } from "../fixtures/receivers/network.ts";
 import { expectNoRebinding, receiverScenarios } from "../fixtures/receivers/scenarios.ts";
-import { BUN_VERSIONS, bunPath, MODULES, nodePath, OLDEST_NODE } from "./project.ts";
+import { MODULES, nodePath, OLDEST_NODE } from "./project.ts";
 
 const library = join(MODULES, "outbox/lib/index.cjs");
 
 describe.each([
   [`Node ${OLDEST_NODE}`, nodePath(OLDEST_NODE)],
   ["Node", "node"],
-  // The oldest has no `node:http` of its own, which the reference says.
-  ...BUN_VERSIONS.slice(1).map((version) => [`Bun ${version}`, bunPath(version)]),
 ])("%s", (_, binary) => {
   receiverScenarios({ runtime: [binary], library });
   describe("name lookups", () => lookupScenarios({ runtime: [binary], library }));
 });
 
-test("Bun 1.4.3 closes a timed-out connection whose body almost fits the buffers", async () => {
-  await using network = await startNetwork({ runtime: [bunPath("1.4.3")], library });
+test("Bun closes a timed-out connection whose body almost fits the buffers", async () => {
+  await using network = await startNetwork({ runtime: [process.execPath], library });
   const requests = Array.from({ length: 250 }, (_, at) => ({
     url: `https://hook.example/stalls-after//${at}`,
     kind: "hasty" as const,

@@ -1,9 +1,9 @@
-/** The library on other versions of Bun, Node and SQLite than the one that builds outbox. */
+/** The library in processes of its own, on Bun and on several versions of Node and SQLite. */
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { scratch } from "../support/basics.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
-import { BUN_VERSIONS, bunPath, nodePath, OLDEST_NODE, run, sqlitePath } from "./project.ts";
+import { nodePath, OLDEST_NODE, run, sqlitePath } from "./project.ts";
 
 const RESULT = JSON.stringify({
   outcome: "duplicate",
@@ -13,43 +13,36 @@ const RESULT = JSON.stringify({
   left: [{ status: "dead_letter" }],
 });
 
-async function tour(bun: string, client: string): Promise<string> {
+async function tour(client: string): Promise<string> {
   using dir = scratch();
-  return await run([bun, "../fixtures/library_tour.ts", dir.file("a.db"), client]);
+  return await run([process.execPath, "../fixtures/library_tour.ts", dir.file("a.db"), client]);
 }
 
-test.each([...BUN_VERSIONS])("Bun %s binds names and counts changes", async (version) => {
-  for (const mode of ["strict", "loose"])
-    expect(await tour(bunPath(version), mode)).toStartWith(RESULT);
+test.each(["strict", "loose"])("a %s bun:sqlite binds names and counts changes", async (mode) => {
+  expect(await tour(mode)).toStartWith(RESULT);
 });
 
-test.each([...BUN_VERSIONS])("Bun %s finds the same duplicates in a batch", async (version) => {
-  const [batch, single] = JSON.parse(await run([bunPath(version), "../fixtures/batch_keys.ts"]));
-  expect([batch, single]).toEqual([single, expect.stringMatching(/(?:,duplicate){6}$/)]);
-});
-
-test.each([...BUN_VERSIONS])("on Bun %s, backlogs leave no files open", async (version) => {
+test("on Bun, backlogs leave no files open", async () => {
   using dir = scratch();
   const script = "../fixtures/watch_descriptors.ts";
-  expect(Number(await run([bunPath(version), script, dir.file("")]))).toBeLessThan(5);
+  expect(Number(await run([process.execPath, script, dir.file("")]))).toBeLessThan(5);
 });
 
 test("SQLite 3.42 applies retention without octet_length", async () => {
-  expect(await tour(process.execPath, sqlitePath("3.42.0"))).toStartWith(RESULT);
+  expect(await tour(sqlitePath("3.42.0"))).toStartWith(RESULT);
 });
 
 test("SQLite 3.39 is refused with the version that is needed", async () => {
-  const output = await tour(process.execPath, sqlitePath("3.39.4")).catch(String);
+  const output = await tour(sqlitePath("3.39.4")).catch(String);
   expect(output).toMatch(/OutboxError: .* needs SQLite 3\.41 or later/);
   expect(output).not.toContain("report this bug");
 });
 
 describe.each([
-  ...BUN_VERSIONS.map((version) => [`Bun ${version}`, bunPath(version)]),
+  ["Bun", process.execPath],
   [`Node ${OLDEST_NODE}`, nodePath(OLDEST_NODE)],
   ["Node", Bun.which("node") ?? "node"], // it runs without PATH
-])("a webhook on %s", (runtime, binary) => {
-  const isOldBun = runtime === "Bun 1.3.0";
+])("a webhook on %s", (_, binary) => {
   const fixture = (name: string): string => join(import.meta.dir, "../fixtures/http", name);
 
   /** Returns the last error of a message to each URL, or its status. */
@@ -83,12 +76,12 @@ describe.each([
       "delivered",
       expect.stringContaining("for another host name"),
       expect.stringContaining("resolves to a private"),
-      isOldBun ? expect.stringContaining("a port other than 443") : "delivered",
+      "delivered",
     ]);
     expect(await send(targets.slice(0, 1), [port])).toEqual([
       expect.stringContaining("is not trusted"),
     ]);
-    const named = ["hook.example", ...(isOldBun ? [] : [`hook.example:${server.port}`])];
+    const named = ["hook.example", `hook.example:${server.port}`];
     expect(server.requests.map(({ host }) => String(host)).toSorted()).toEqual(named);
   });
 
@@ -99,18 +92,17 @@ describe.each([
       { url: `http://hook.example:${server.port}` },
       { url: `http://127.0.0.1:${server.port}`, allow_private: true },
     ];
-    const sent = await send(targets, [`${name}=http://127.0.0.1:${proxy.port}`]).catch(String);
-    if (isOldBun && name !== "ALL_PROXY") expect(sent).toContain(`through the proxy in ${name}`);
-    else expect(sent).toEqual(["delivered", "delivered"]);
+    const sent = await send(targets, [`${name}=http://127.0.0.1:${proxy.port}`]);
+    expect(sent).toEqual(["delivered", "delivered"]);
     expect(proxy.requests).toEqual([]);
   });
 
-  test("sends a header as UTF-8, or not at all", async () => {
+  test("sends a header as UTF-8", async () => {
     using server = receiver();
     const url = `http://hook.example:${server.port}`;
     const [fate] = await send([{ url, headers: { name: "é😀" } }]);
     const names = server.requests.map(({ name = "" }) => Buffer.from(name, "latin1").toString());
-    expect(fate).toMatch(isOldBun ? /garble the header name/ : /^delivered$/);
-    expect(names).toEqual(isOldBun ? [] : ["é😀"]);
+    expect(fate).toBe("delivered");
+    expect(names).toEqual(["é😀"]);
   });
 });

@@ -4,7 +4,7 @@ import { SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
 import { recorded, revisionOf } from "../compatibility/origins.ts";
 import { COMPATIBLE, fixtureOf } from "../compatibility/releases.ts";
 import { scratch } from "../support/basics.ts";
-import { bunPath, nodePath, OLDEST_NODE, run } from "./project.ts";
+import { nodePath, OLDEST_NODE, run } from "./project.ts";
 
 function needsMigration(release: string): boolean {
   using db = recorded(release);
@@ -16,7 +16,7 @@ const RELEASES = new Set([COMPATIBLE.at(-1) ?? "", COMPATIBLE.findLast(needsMigr
 
 describe.each([...RELEASES])("the file of release %s", (release) => {
   describe.each([
-    ["bun:sqlite", "Bun 1.3.0", bunPath("1.3.0")],
+    ["bun:sqlite", "Bun", process.execPath],
     ["better-sqlite3", "Node", "node"],
     ["node:sqlite", `Node ${OLDEST_NODE}`, nodePath(OLDEST_NODE)],
     ["node:sqlite", "Node", "node"],

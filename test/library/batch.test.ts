@@ -55,6 +55,19 @@ test("a batch gets the same results, rows and history as single calls", async ()
   }
 });
 
+test("a batch keeps a byte order mark at the start of a dedup key", async () => {
+  await using app = await application("sqlite");
+  const outbox = app.outbox();
+  // A batch stores its keys through JSON, but looks them up as bound texts.
+  const keys = ["a", "\ufeffa", "\ufeffb", "c", "\ufffed", "e"];
+  const batch = keys.map((dedup_key) => ({ kind: "k", body: {}, dedup_key }));
+  const first = await outbox.enqueueMany(app.db, batch);
+  const again = await outbox.enqueueMany(app.db, batch);
+  expect(again).toMatchObject(first.map(({ id }) => ({ id, outcome: "duplicate" })));
+  const rows = await outbox.list({ oldest_first: true });
+  expect(rows.map(({ dedup_key }) => dedup_key)).toEqual(keys);
+});
+
 const NOW_S = 1_900_000_000.123;
 /** An earlier expiry is refused. */
 const YEAR_2000 = 946_684_800;

@@ -2,13 +2,14 @@
  * Every documented way to install with npm, Bun or git delivers a message. Dependencies come from
  * the registry that this machine is configured to use. Git installs take the current commit.
  */
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
 import { quoted } from "../../src/core/text.ts";
 import { until } from "../support/workstation.ts";
+import { REFUSED_BUNS } from "../integrations/project.ts";
 import { scratch } from "../support/basics.ts";
 import { ROOT, User } from "../install/user.ts";
 
@@ -107,4 +108,28 @@ test("install:user installs a fresh clone, also while a runner is using the old 
   await user.sh("outbox enqueue --kind note --to me --text updated");
   await until(() => readFileSync(user.file("messages.txt"), "utf8").includes("updated"));
   expect(runner.exitCode).toBeNull();
+});
+
+// The command and the scripts run in the pinned Bun, whichever Bun has installed them.
+describe.each([...REFUSED_BUNS])("with only Bun %s, which the library refuses,", (old) => {
+  const directory = shared.file(`bun-${old}`);
+  beforeAll(async () => {
+    await Bun.$`mkdir ${directory}`;
+    await Bun.$`npm pack @oven/bun-linux-x64@${old}`.cwd(directory).quiet();
+    await Bun.$`tar -xzf oven-bun-linux-x64-${old}.tgz --strip-components=1`.cwd(directory);
+  });
+  const withOldBun = (user: User, script: string): Promise<string> =>
+    user.sh(script, { ...registryEnv, HOME: user.home, PATH: `${directory}/bin:/usr/bin:/bin` });
+
+  test.each(["tarball", "git"] as const)("the command from %s delivers", async (source) => {
+    using user = new User(registryEnv);
+    await withOldBun(user, `bun add ${SOURCES[source]}`);
+    await user.expectDelivery("bun run --silent outbox", (script) => withOldBun(user, script));
+  });
+
+  test("`bun run start` works in a fresh clone", async () => {
+    using user = new User(registryEnv);
+    const script = `git clone ${quoted(repository)} clone; cd clone; bun run start`;
+    expect(await withOldBun(user, script)).toContain("delivered");
+  });
 });

@@ -595,7 +595,7 @@ test("the benchmark results and limits name no older release", () => {
 
 test("only the pages on upgrades and design name an older release", () => {
   // The benchmark results name the versions of peers, and have the test above.
-  const exempt = /^docs\/(?:internals\/|upgrading|reference\/(?:migrations|performance))/;
+  const exempt = /^docs\/(?:internals\/|upgrading|reference\/(?:migrations|performance|upgrading))/;
   const isOlder = (name: string): boolean => Bun.semver.order(name, version) < 0;
   const named = PAGES.filter((page) => !exempt.test(page)).flatMap((page) =>
     (textOf(page).match(/(?<![\d.])0\.\d+\.0(?!\.?\d)/g) ?? [])

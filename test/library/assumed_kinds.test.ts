@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -17,6 +17,8 @@ async function deliveredBy(app: App, routes = "{}"): Promise<string[]> {
 }
 
 describe.each([...ENGINES, "async sqlite"] as const)("%s", (client) => {
+  const test = ordinaryIf(client === "sqlite");
+
   const open = (): Promise<App> => application(client === "postgres" ? client : "sqlite");
   const txOf = ({ db }: App): App["db"] => {
     if (client !== "async sqlite" || !(db instanceof Database)) return db;

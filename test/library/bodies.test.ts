@@ -8,11 +8,13 @@ import { typed } from "../../src/index.ts";
 import { customers } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../support/matrix.ts";
 
 const CUT = "ok 😀".slice(0, -1);
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("a nested Set is refused with its path, wherever a body comes in", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

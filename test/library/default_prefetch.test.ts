@@ -1,8 +1,9 @@
 /** Who claims ahead without the option `prefetch`. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import type { Message, WorkerEvent, WorkOptions } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
+import { ordinaryIf, test } from "../support/matrix.ts";
 
 const QUICK = 150;
 const SLOW = 40;
@@ -43,6 +44,8 @@ async function backlog(engine: (typeof ENGINES)[number], fields: object = {}) {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("a worker claims ahead of quick handlers, and gives the rest back silently", async () => {
     using printed = output();
     let released: { seq: number; attempt: number }[] = [];

@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest, test, testMatrix } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, testMatrix } from "../support/matrix.ts";
 
 const ANN = "ann@example.com";
 
@@ -24,7 +24,9 @@ async function mailbox(engine: (typeof ENGINES)[number]) {
 }
 
 describe.each(ENGINES)("%s", (engine) => {
-  testMatrix(1, [
+  const test = ordinaryIf(engine === "sqlite");
+
+  testMatrix(engine === "sqlite" ? 1 : 0, [
     { deliver_to: ANN },
     { deliver_to: [ANN, "nobody"], kind: "mail", since: 0 },
     { dedup_key: [`${ANN} 1`, `${ANN} 2`] },

@@ -4,7 +4,7 @@ import { describe, expect, setDefaultTimeout } from "bun:test";
 import { type EnqueueOptions, OutboxError } from "../../src/index.ts";
 import { application, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest, test, testMatrix } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, testMatrix } from "../support/matrix.ts";
 import { sh, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -66,6 +66,8 @@ const OUTCOMES: [state: string, fields: Fields, isRefused: boolean][] = [
 ];
 
 describe.each(["sqlite", "async sqlite", "postgres"])("%s", (client) => {
+  const test = ordinaryIf(client === "sqlite");
+
   const open = (): Promise<App> => application(client === "postgres" ? client : "sqlite");
   const ways = (app: App): ((fields: Fields) => unknown)[] => [
     (fields) => app.outbox().enqueue(txOf(app, client), "mail", {}, { ...KEY, ...fields }),
@@ -73,7 +75,7 @@ describe.each(["sqlite", "async sqlite", "postgres"])("%s", (client) => {
     (fields) => enqueueInCli(app, { ...KEY, ...fields }),
   ];
 
-  testMatrix(3, OUTCOMES)(
+  testMatrix(client === "sqlite" ? 3 : 0, OUTCOMES)(
     "another tenant's key, whose message is %s, with %j: refused is %p",
     async (state, fields, isRefused) => {
       for (const way of [0, 1, 2]) {
@@ -218,6 +220,8 @@ describe.each(["sqlite", "async sqlite", "postgres"])("%s", (client) => {
 });
 
 describe.each(["sqlite", "postgres"] as const)("the command line on %s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("exits 65 for another tenant's key, and stores no line of the batch", async () => {
     await using app = await application(engine);
     await app.cli("init");

@@ -6,7 +6,7 @@ import { Count } from "../../src/store/count/count.ts";
 import { COUNT_REACH } from "../../src/store/count/part.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 afterEach(() => {
   jest.useRealTimers();
@@ -51,6 +51,8 @@ function onPart(listener: () => void): void {
 }
 
 describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("each kind has a row, and a declared one has zeros", async () => {
     await using app = await application(engine);
     const outbox = clientOf(app, { sms: {}, email: {} });

@@ -1,13 +1,16 @@
 /** `concurrency` and `pace` of a kind. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, sleep } from "../fixtures/output.ts";
+import { ordinaryIf } from "../support/matrix.ts";
 
 function batch<Kind extends string>(kind: Kind, length: number, to?: (n: number) => string) {
   return Array.from({ length }, (_, n) => ({ kind, body: {}, deliver_to: to?.(n) }));
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test.each([
     ["one destination in two workers", 2, undefined],
     ["many destinations in one worker", 1, (n: number) => `customer ${n}`],

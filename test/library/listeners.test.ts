@@ -3,7 +3,7 @@ import { afterEach, describe, expect, jest, spyOn } from "bun:test";
 import { Permanent, type WorkerEvent } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../support/matrix.ts";
 
 afterEach(() => {
   jest.useRealTimers();
@@ -31,6 +31,8 @@ function slowListener() {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("stop() waits until a listener has stored its fallbacks", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

@@ -1,9 +1,12 @@
 /** The library refuses the same mistaken times as the CLI. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
+import { ordinaryIf } from "../support/matrix.ts";
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("a number that must be a duration is refused as a time", async () => {
     await using app = await application(engine);
     const outbox = new OutboxClient(app.db, { schema: app.schema });

@@ -1,10 +1,13 @@
 /** `keep_while_unfinished` in the library. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
+import { ordinaryIf } from "../support/matrix.ts";
 
 const SINGLE = { dedup_key: "sync:7", on_duplicate: "keep_while_unfinished" } as const;
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("a key is taken until its job has finished, even for that job's handler", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

@@ -3,7 +3,7 @@
 import { describe, expect } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const kinds = { mail: {}, report: { max_attempts: 2 } };
 const quiet = { on_event() {} };
@@ -25,6 +25,8 @@ function down() {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("every method works after it is taken from a spread copy", async () => {
     await using app = await application(engine);
     const { db } = app;

@@ -4,7 +4,7 @@ import { RetryAfter, Snooze, webhook, type WorkerEvent } from "../../src/index.t
 import { customers } from "../fixtures/customers.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../support/matrix.ts";
 
 const REQUEST_ID = "7f3c9a1e5b2d48c6a0e1f2b3c4d5e6f7";
 const ERROR = `request ${REQUEST_ID} to https://app:SESAME-1@crm.example/ failed`;
@@ -16,6 +16,8 @@ function withVariable(name: string, value: string): Disposable {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("a handler's error is stored and logged without secrets, and with its IDs", async () => {
     await using app = await application(engine);
     using seen = output();

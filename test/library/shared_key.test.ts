@@ -5,7 +5,7 @@ import { asAsync } from "../fixtures/async_sqlite.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
 import { ID } from "../support/home.ts";
-import { rareTest, test, testMatrix } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test, testMatrix } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -24,6 +24,8 @@ const NOBODY = { tenant_id: null, user_id: null, user_roles: null };
 afterEach(() => Object.keys(ORIGIN).forEach((name) => delete process.env[name]));
 
 describe.each([...ENGINES, "async sqlite"] as const)("%s", (client) => {
+  const test = ordinaryIf(client === "sqlite");
+
   async function open() {
     const app = await application(client === "postgres" ? client : "sqlite");
     const tx = client === "async sqlite" ? asAsync(app.db as unknown as Database) : app.db;
@@ -52,7 +54,7 @@ describe.each([...ENGINES, "async sqlite"] as const)("%s", (client) => {
     expect(await enqueue("sync_high")).toMatchObject({ outcome: "created" });
   });
 
-  testMatrix(1, [
+  testMatrix(client === "sqlite" ? 1 : 0, [
     ["replace", ["acme expired", "globex pending"]],
     ["keep_while_unfinished", ["acme pending"]],
     [undefined, ["acme pending"]],
@@ -86,6 +88,8 @@ describe.each([...ENGINES, "async sqlite"] as const)("%s", (client) => {
 });
 
 describe.each(ENGINES)("the CLI on %s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   const ENQUEUE = "enqueue --to me --text x --dedup-key rebuild".split(" ");
 
   test("--shared-key lifts the refusal that names it", async () => {

@@ -1,15 +1,18 @@
 /** A drain with `skip_waits` leaves what its own handlers have put off. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Message, Snooze } from "../../src/index.ts";
 import { ignore } from "../fixtures/customers.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
+import { ordinaryIf } from "../support/matrix.ts";
 
 const OPTIONS = { skip_waits: true, on_event: ignore };
 /** A handler gives in after this many calls, so that a drain that chases it still ends. */
 const MOST_CALLS = 5;
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("a snoozed message waits for the next drain, although its snooze is over", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

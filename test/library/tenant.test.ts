@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const VERBS = ["retry", "cancel", "purge"] as const;
 const NOTHING = { changed: 0, refused: 0 };
@@ -26,6 +26,8 @@ async function shop(engine) {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   rareTest("a filter that hides its values is refused, instead of matching all", async () => {
     await using app = await shop(engine);
     class Scope {

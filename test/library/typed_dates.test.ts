@@ -1,12 +1,15 @@
 /** The warning about a `Date` in a `typed` body. This runs on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { typed } from "../../src/index.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { ordinaryIf, test } from "../support/matrix.ts";
 
 const ends = new Date(0);
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("each kind warns once, from enqueue, a batch or a schedule", async () => {
     await using app = await application(engine);
     using seen = output();

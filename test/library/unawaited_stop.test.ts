@@ -3,7 +3,7 @@ import { describe, expect } from "bun:test";
 import { join } from "node:path";
 import { buildLibrary } from "../../scripts/build/library.ts";
 import { TestHome } from "../support/home.ts";
-import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../support/matrix.ts";
 
 const SOURCE = join(import.meta.dir, "../../src/index.ts");
 

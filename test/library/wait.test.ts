@@ -4,7 +4,7 @@ import { getEventListeners } from "node:events";
 import { OutboxClient, Permanent, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const KINDS = { double: { result: typed<number>() } };
 const HANDLERS = { double: ({ body }) => body.n * 2 };
@@ -31,6 +31,8 @@ function spyOnPolls({ outboxParts: { backend } }) {
 }
 
 describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("it resolves with the result, also if the job has already ended", async () => {
     await using app = await shop(engine);
     const answer = await app.add(21);

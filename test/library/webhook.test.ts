@@ -5,7 +5,7 @@ import { type Message, Permanent, Snooze, webhook, type WebhookTarget } from "..
 import { type Answer, batch, customers, ignore, keyOf } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const QUIET = { on_event: ignore };
 
@@ -19,6 +19,8 @@ async function attempt(lookup: () => unknown, kind = {}, engine: "memory" | "pos
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("each attempt looks up its target, and posts the stored body with its signatures", async () => {
     await using app = await application(engine);
     using server = await customers(({ customer }) =>

@@ -2,7 +2,7 @@
 import { describe, expect, setDefaultTimeout } from "bun:test";
 import { batch, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -22,6 +22,8 @@ async function sentHourly(app) {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("kinds share it, and a high priority goes first", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ reset: { priority: "high" }, news: { priority: "low" } });

@@ -1,11 +1,14 @@
 /** `outbox audit` says who changed what, even after the message is gone. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { personOf } from "../../../src/app/status/surroundings.ts";
 import { ENGINES, Shop, suggested } from "../two_sources.ts";
+import { ordinaryIf } from "../../support/matrix.ts";
 
 const ME = personOf(`uid ${process.getuid?.()}`);
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("it lists all sources, and finds a purged or moved message", async () => {
     await using shop = await Shop.on(engine);
     await shop.add([{ kind: 'k,"seq":2,' }, {}, { deliver_to: "erp" }, {}]);

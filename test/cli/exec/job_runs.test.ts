@@ -1,6 +1,6 @@
 /** `outbox jobs NAME`, and what the list of jobs learns from their databases. */
 import { describe, expect } from "bun:test";
-import { rareTest, test, testMatrix } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test, testMatrix } from "../../support/matrix.ts";
 import type { Workstation } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored } from "./monitored.ts";
 
@@ -8,6 +8,8 @@ const runsOf = async (home: Workstation) =>
   Bun.JSONL.parse(await home.runLine("jobs job --json")) as Record<string, unknown>[];
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = ordinaryIf(engine === "SQLite");
+
   test("the runs of a job are listed with the reports that are still kept", async () => {
     await using job = await monitored(engine);
     await job.succeeds();

@@ -197,6 +197,8 @@ rareTest("forget finds the alert in a database that has moved", async () => {
 });
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = ordinaryIf(engine === "SQLite");
+
   test("status names a job with a reported failure, and monitors see no change", async () => {
     await using job = await monitored(engine, { graceS: HOUR });
     const { home } = job;
@@ -247,7 +249,7 @@ rareTest("status names ten jobs, and counts the others", async () => {
 });
 
 describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
-  const test = ordinaryIf(engine !== "the enqueue role");
+  const test = ordinaryIf(engine === "SQLite");
 
   test("forget removes one job and disarms its alert, even without its file", async () => {
     await using job = await monitored(engine, { overdueS: DAY });

@@ -4,11 +4,13 @@ import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { admin, freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 
 describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
+  const test = ordinaryIf(engine === "SQLite");
+
   test("an outage is reported, repeated hourly, and ends with its length", async () => {
     await using job = await monitored(engine);
     expect(await job.succeeds()).toBeUndefined();

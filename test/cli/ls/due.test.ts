@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { formatTime } from "../../../src/core/time.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const local = (epochS: unknown, offsetS: number): string =>
@@ -14,6 +14,8 @@ test("the error for a wrong time offers a duration", async () => {
 });
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = ordinaryIf(engine === "SQLite");
+
   test("it selects pending messages by their next attempt, and a duration looks forward", async () => {
     await using schema = engine === "SQLite" ? null : await reusedSchema();
     using host = new Workstation().settings({

@@ -8,7 +8,7 @@ import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { ENGINES } from "../../support/engine_home.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../../support/matrix.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
@@ -24,6 +24,8 @@ const lacksSecret = { url: "http://127.0.0.1:1/", headers: { Authorization: "${T
 type Routes = Record<string, object | null>;
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   /** A host with these routes. `more.dispatch` has further settings of that section. */
   async function hostWith(routes: Routes, more: { dispatch?: object; alerts?: object } = {}) {
     await using stack = new AsyncDisposableStack();

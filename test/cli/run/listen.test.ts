@@ -8,10 +8,10 @@ import { checkSite } from "../../../src/web/access.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { Serving } from "../../web/serving.ts";
 import { startListening } from "../listening.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
-test.each(["SQLite", "PostgreSQL"])(
+testMatrix(1, ["SQLite", "PostgreSQL"])(
   "%s: a failing receiver shows only in metrics",
   async (engine) => {
     await using server = engine === "SQLite" ? null : await reusedSchema();

@@ -3,7 +3,7 @@ import { describe, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { customers } from "../../fixtures/customers.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const env = { API_TOKEN: "SESAME-1" };
@@ -23,6 +23,8 @@ async function printed(home: Workstation, ...lines: string[]): Promise<string> {
 const ENQUEUE = "enqueue --kind k --to me --dedup-key order-12345";
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = ordinaryIf(engine === "SQLite");
+
   const schemaOf = async () => (engine === "SQLite" ? undefined : reusedSchema());
 
   test("a command's secrets reach neither the history, the log nor the alert", async () => {

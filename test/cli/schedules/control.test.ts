@@ -4,7 +4,7 @@ import { describe, expect } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { sh, TERMINAL, until, Workstation } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
@@ -46,30 +46,33 @@ describe("schedules run", () => {
     await place.run(["test", "me"], { stdout: /succeeded/, stderr: "" });
   });
 
-  test.each(["SQLite", "PostgreSQL"])("enqueues a paused schedule twice on %s", async (engine) => {
-    await using schema = engine === "SQLite" ? null : await reusedSchema();
-    const s = { ...NINE, to: "me", replace: true, expires_in: "1h", paused: true };
-    using host = new Workstation().settings({
-      database: schema?.address,
-      dispatch,
-      schedules: { s },
-    });
-    const id = await host.runLine("schedules run s");
-    const second = JSON.parse(await host.runLine("schedules run s --json"));
-    expect(second).toMatchObject({ outcome: "created", status: "pending" });
-    expect(await host.listField("id")).toEqual([id, second.id]);
-    const shown = JSON.parse(await host.runLine("show 1 --json"));
-    expect(shown).toMatchObject({ schedule: "s", deliver_to: "me" });
-    expect(shown.expires_at - shown.created_at).toBeCloseTo(HOUR, -1);
-    await host.runLine("run --once");
-    expect(host.lines("log")).toEqual(["s", "s"]);
-    expect(await state(host)).toMatchObject({
-      last_at: null,
-      last_id: null,
-      last_manual_run: { result: "delivered", ref: "2", id: second.id },
-    });
-    expect(await host.runLine("schedules")).toMatch(/ delivered, .* 2$/m);
-  });
+  testMatrix(1, ["SQLite", "PostgreSQL"])(
+    "enqueues a paused schedule twice on %s",
+    async (engine) => {
+      await using schema = engine === "SQLite" ? null : await reusedSchema();
+      const s = { ...NINE, to: "me", replace: true, expires_in: "1h", paused: true };
+      using host = new Workstation().settings({
+        database: schema?.address,
+        dispatch,
+        schedules: { s },
+      });
+      const id = await host.runLine("schedules run s");
+      const second = JSON.parse(await host.runLine("schedules run s --json"));
+      expect(second).toMatchObject({ outcome: "created", status: "pending" });
+      expect(await host.listField("id")).toEqual([id, second.id]);
+      const shown = JSON.parse(await host.runLine("show 1 --json"));
+      expect(shown).toMatchObject({ schedule: "s", deliver_to: "me" });
+      expect(shown.expires_at - shown.created_at).toBeCloseTo(HOUR, -1);
+      await host.runLine("run --once");
+      expect(host.lines("log")).toEqual(["s", "s"]);
+      expect(await state(host)).toMatchObject({
+        last_at: null,
+        last_id: null,
+        last_manual_run: { result: "delivered", ref: "2", id: second.id },
+      });
+      expect(await host.runLine("schedules")).toMatch(/ delivered, .* 2$/m);
+    },
+  );
 
   test("neither suppresses nor replaces an occurrence", async () => {
     using host = new Workstation().settings({

@@ -2,12 +2,14 @@
 import { describe, expect } from "bun:test";
 import { ENGINES } from "../../fixtures/library.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../../support/matrix.ts";
 import { ROUTE, storing } from "./stored.ts";
 
 const TEA = { ...ROUTE, schedules: { tea: { every: "1d", kind: "note", to: "me" } } };
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("schedules lists the stored ones up to a limit, without bodies or secrets", async () => {
     await using it = await storing(engine);
     const deliver_to = "https://ann:hunter2@hooks.example/in";

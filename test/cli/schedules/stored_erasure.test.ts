@@ -2,13 +2,15 @@
 import { describe, expect } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { ENGINES } from "../../fixtures/library.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../../support/matrix.ts";
 import { Serving } from "../../web/serving.ts";
 import { ROUTE, storing } from "./stored.ts";
 
 const ANN = { tenant_id: "acme", user_id: "ann" };
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("an erasure deletes and counts the schedules, and their waiting messages", async () => {
     await using it = await storing(engine);
     await it.store("ann@example.com", ANN);

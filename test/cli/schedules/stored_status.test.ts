@@ -4,7 +4,7 @@ import { ENGINES } from "../../fixtures/library.ts";
 import { output } from "../../fixtures/output.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../../fixtures/postgres/database.ts";
-import { rareTest, test } from "../../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { Looking } from "../../web/looking.ts";
 import { HOUR_S, ROUTE, storing } from "./stored.ts";
@@ -12,6 +12,8 @@ import { HOUR_S, ROUTE, storing } from "./stored.ts";
 const NOTE = { kind: "note", deliver_to: "me" };
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   test("stored schedules that nobody fires are one problem, until a drain fires them", async () => {
     await using it = await storing(engine);
     for (const name of ["a", "b", "c"]) await it.store(name);

@@ -13,6 +13,7 @@ export const MUTATIONS: readonly string[] = [
   "sim/planted.test.ts",
   "postgres/planted/found.test.ts",
   "store/planted/found.test.ts",
+  "store/planted/crowd.test.ts",
 ];
 
 /** These need root, browsers, packages or a release. */

@@ -8,8 +8,9 @@ import * as library from "../../src/index.ts";
 import { inProcess } from "../support/in_process.ts";
 import { Workstation } from "../support/workstation.ts";
 import { Serving } from "../web/serving.ts";
-import { fixtureOf, RELEASES, type Run } from "./releases.ts";
+import { fixtureOf, PREVIOUS, RELEASES, type Run } from "./releases.ts";
 import { exportsOf, flagsOf, namesIn, type Recording, SETTINGS } from "./scenario.ts";
+import { sample } from "../support/long.ts";
 
 /** What release 0.13.0 removed on purpose. */
 const REMOVED_COMMANDS = ["stats"];
@@ -84,7 +85,12 @@ describe.each([...RELEASES])("release %s", (release) => {
     return (args) => inProcess(args, { cwd: place.home, env: place.env(), clock });
   }
 
-  test.each(Object.entries(recording.outputs).filter(([line]) => isKeptCommand(line)))(
+  // Every release's file is opened by a command and by the library. The oldest one needs every
+  // migration, and the newest one has every name, so these two meet all commands and calls.
+  const few = [RELEASES[0], PREVIOUS].includes(release) ? Infinity : 3;
+  const commands = Object.entries(recording.outputs).filter(([line]) => isKeptCommand(line));
+
+  test.each(sample(few, commands))(
     "%s works as the first command, and prints every name that it did",
     async (line, { code, names }) => {
       using place = workstation();
@@ -94,7 +100,7 @@ describe.each([...RELEASES])("release %s", (release) => {
     },
   );
 
-  test.each(CALLS)("%s works as the first library call", async (_, call, expected) => {
+  test.each(sample(few, CALLS))("%s works as the first library call", async (_, call, expected) => {
     using place = workstation();
     using db = new Database(place.database);
     expect(await call(new library.OutboxClient(db), db)).toEqual(expected);

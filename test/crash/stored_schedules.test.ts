@@ -7,6 +7,7 @@ import type { AsyncTransaction } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { SERVER_URL } from "../fixtures/postgres/database.ts";
 import { numbers } from "../torture/report.ts";
+import { orLong } from "../support/long.ts";
 
 const WORKER = `
   import { Database } from "bun:sqlite";
@@ -16,11 +17,11 @@ const WORKER = `
   const db = FILE ? new Database(FILE) : new pg.Pool({ connectionString: SERVER });
   new OutboxClient(db, { schema: SCHEMA }).work({ k() {} }, { lease: "1s", on_event() {} });`;
 
-const COUNT = 1_000;
-const KILLS = 24;
+const COUNT = orLong(300, 1_000);
+const KILLS = orLong(8, 24);
 
 test.each([...ENGINES])(
-  "on %s, each occurrence of 1,000 schedules becomes one message",
+  "on %s, each occurrence of hundreds of schedules becomes one message",
   async (engine) => {
     await using app = await application(engine);
     const outbox = app.outbox({ k: { max_attempts: 100 } });

@@ -3,6 +3,7 @@ import { expect, jest, setSystemTime, test } from "bun:test";
 import * as fc from "fast-check";
 import type { Kinds, NewMessage } from "../../src/index.ts";
 import { application, errorOf } from "../fixtures/library.ts";
+import { orLong } from "../support/long.ts";
 
 const AT = 4_000_000_000.123_456_5;
 const TEXTS = ["", "\0", "\\u0000", '"\\\n\u0001', "é€😀\u2028", "x".repeat(300_000)];
@@ -168,7 +169,7 @@ test("random batches leave the same answers and the same rows in every table as 
   const warnings = jest.spyOn(process, "emitWarning").mockImplementation(() => {});
   try {
     const seed = Number(process.env["TEST_SEED"] ?? 1);
-    await fc.assert(property, { seed, numRuns: 30, examples: [[replacesFormerHolder]] });
+    await fc.assert(property, { seed, numRuns: orLong(7, 30), examples: [[replacesFormerHolder]] });
   } finally {
     warnings.mockRestore();
     setSystemTime();

@@ -8,6 +8,7 @@ import { HttpTransport } from "../../src/transport/http/http.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { breaches } from "../store/invariants.ts";
 import { POLICY, route, world } from "./world.ts";
+import { orLong } from "../support/long.ts";
 
 const CIRCUIT = { failures: 2, cooldownS: 60 };
 const LATENCY_MS = 20;
@@ -268,5 +269,5 @@ test("with any responses and crashes, messages end as their receivers said and p
     expect(ordered).toEqual(ordered.toSorted());
     expect(breaches(place.db, place.clock.now())).toEqual([]);
   });
-  await fc.assert(property, { numRuns: 20, seed: 1 });
+  await fc.assert(property, { numRuns: orLong(5, 20), seed: 1 });
 }, 60_000);

@@ -14,6 +14,7 @@ import {
   memory,
   T0,
 } from "../support/basics.ts";
+import { orLong } from "../support/long.ts";
 
 const backlog = fc.record({
   messages: fc.array(
@@ -72,5 +73,8 @@ test.each(["destination", "kind"])("a batch by %s has the order of single claims
     };
     expect(claimed(true)).toEqual(claimed(false));
   });
-  await fc.assert(property, { seed: Number(process.env["TEST_SEED"] ?? 1), numRuns: 40 });
+  await fc.assert(property, {
+    seed: Number(process.env["TEST_SEED"] ?? 1),
+    numRuns: orLong(10, 40),
+  });
 });

@@ -2,7 +2,7 @@
  * With the default settings, a message that always gets 400 delays no other, and one that always
  * gets 500 delays others by a cooldown at most.
  */
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { Context } from "../../src/app/context.ts";
 import { runnerPlan } from "../../src/app/delivery/plan.ts";
 import type { Dispatch } from "../../src/core/dispatch.ts";
@@ -17,12 +17,12 @@ import { outcomeOf } from "../../src/transport/http/response.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import { times } from "../fixtures/store/guards.ts";
 import { forEachEngine } from "../support/engines.ts";
-import { rareTest, test, testMatrix } from "../support/matrix.ts";
 import { REPORT, type World } from "../support/world.ts";
 import { virtualHost } from "./virtual_host.ts";
+import { sample } from "../support/long.ts";
 
 const COOLDOWN_S = 60;
-const DELIVERERS = ["a worker", "a runner", "cron"] as const;
+const DELIVERERS = ["a worker", "cron", "a runner"] as const;
 type Deliverer = (typeof DELIVERERS)[number];
 
 function planOf(deliverer: Deliverer, world: World, transport: Transport): Plan {
@@ -114,8 +114,8 @@ async function play(world: World, deliverer: Deliverer, story: Story) {
 
 const isFirst = ({ dedup_key }: Dispatch): boolean => dedup_key === null;
 
-forEachEngine((open) => {
-  describe.each([...DELIVERERS])("under %s", (deliverer) => {
+forEachEngine((open, engine) => {
+  describe.each(sample(engine === "sqlite" ? 2 : 1, DELIVERERS))("under %s", (deliverer) => {
     // A cooldown that begins in one run of cron ends just after the next run has begun.
     const slackS = deliverer === "cron" ? 61 : 5;
     // Right after the failure that opens the breaker, and around the retry that follows.
@@ -132,7 +132,7 @@ forEachEngine((open) => {
       },
     );
 
-    testMatrix(1, [6, 49])("%i messages that get 400 delay no other", async (atFirst) => {
+    test.each(sample(1, [49, 6]))("%i messages that get 400 delay no other", async (atFirst) => {
       await using world = await open();
       const laterAt = [1.25, 2.25, opened];
       const story = { minutes: 21, atFirst, isRefused: isFirst, laterAt };
@@ -141,24 +141,23 @@ forEachEngine((open) => {
       expect(longestS).toBeLessThan(5);
     });
 
-    rareTest.each([
-      [3, 500],
-      [50, 500],
-      [50, 400],
-    ] as const)(
-      "%i messages that get %i delay others by two cooldowns",
-      async (atFirst, status) => {
-        await using world = await open();
-        const firstAt = deliverer === "cron" ? 2.25 : 1.25;
-        const laterAt = [firstAt, firstAt + 0.25, 7, 15.25];
-        const story = { minutes: 20, atFirst, isRefused: isFirst, laterAt, status };
-        const { longestS, wasOpen } = await play(world, deliverer, story);
-        expect(wasOpen).toBe(true);
-        expect(longestS).toBeLessThan(2 * COOLDOWN_S + slackS);
-      },
-    );
+    test.each(
+      sample(2, [
+        [3, 500],
+        [50, 400],
+        [50, 500],
+      ] as const),
+    )("%i messages that get %i delay others by two cooldowns", async (atFirst, status) => {
+      await using world = await open();
+      const firstAt = deliverer === "cron" ? 2.25 : 1.25;
+      const laterAt = [firstAt, firstAt + 0.25, 7, 15.25];
+      const story = { minutes: 20, atFirst, isRefused: isFirst, laterAt, status };
+      const { longestS, wasOpen } = await play(world, deliverer, story);
+      expect(wasOpen).toBe(true);
+      expect(longestS).toBeLessThan(2 * COOLDOWN_S + slackS);
+    });
 
-    rareTest("a wrong key opens the breaker, and everything arrives after the repair", async () => {
+    test("a wrong key opens the breaker, and everything arrives after the repair", async () => {
       await using world = await open();
       const isRefused = (_: Dispatch, minute: number): boolean => minute < 10;
       const story = { minutes: 16, atFirst: 200, isRefused, laterAt: [] };

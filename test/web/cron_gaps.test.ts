@@ -7,6 +7,7 @@ import { clockAt } from "../support/clocks.ts";
 import { inProcess } from "../support/in_process.ts";
 import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
+import { fewOnPostgres, sample } from "../support/long.ts";
 
 /** A bucket of every range begins here. The tests count in minutes from this time. */
 const START = Math.ceil(T0 / 7_200) * 7_200;
@@ -60,14 +61,17 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     };
   }
 
-  test.each([1, 5, 15, 60])("a run every %d minutes leaves no gap", async (every) => {
+  const few = engine === "SQLite" ? Infinity : 1;
+  const scenario = fewOnPostgres(engine);
+
+  test.each(sample(few, [15, 1, 5, 60]))("a run every %d minutes leaves no gap", async (every) => {
     await using host = await machine();
     await host.cron(0, every);
     for (const range of ["hour", "day", "week"])
       expect([range, await host.bands(RUNS * every, range)]).toEqual([range, []]);
   });
 
-  test("an outage shows while it lasts, and after many more runs", async () => {
+  scenario("an outage shows while it lasts, and after many more runs", async () => {
     await using host = await machine();
     await host.cron(0, 15);
     expect(await host.bands(200, "hour")).toEqual([[166, 201]]);
@@ -78,7 +82,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(655, "week")).toEqual([[240, 480]]);
   });
 
-  test.each([1, 2, 3])("equally long outages of %d jobs all show", async (jobs) => {
+  test.each(sample(few, [2, 1, 3]))("equally long outages of %d jobs all show", async (jobs) => {
     await using host = await machine();
     const tick = async (minute: number) => {
       for (let job = 0; job < jobs; job++) await host.run(minute);
@@ -92,7 +96,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(373, "day")).toEqual(bands);
   });
 
-  test("two equally long outages among the first runs show", async () => {
+  scenario("two equally long outages among the first runs show", async () => {
     await using host = await machine();
     for (const minute of [0, 1, 21]) await host.run(minute);
     await host.cron(41, 1);
@@ -102,7 +106,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     ]);
   });
 
-  test("a longer interval counts from its eighth gap", async () => {
+  scenario("a longer interval counts from its eighth gap", async () => {
     await using host = await machine();
     await host.cron(0, 1);
     await host.cron(60, 60);
@@ -110,7 +114,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(ends).toEqual([60, 120, 180, 240, 300, 360, 420]);
   });
 
-  test("an occasional short gap does not keep an old interval alive", async () => {
+  scenario("an occasional short gap does not keep an old interval alive", async () => {
     await using host = await machine();
     await host.cron(0, 1);
     for (const hour of [1, 2, 3, 4])
@@ -118,7 +122,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(286, "hour")).toEqual([]);
   });
 
-  test("runs by hand and a shorter interval leave no gap", async () => {
+  scenario("runs by hand and a shorter interval leave no gap", async () => {
     await using host = await machine();
     for (const minute of [0, 1, 2, 3]) await host.run(minute);
     await host.cron(60, 60);
@@ -127,7 +131,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(852, "day")).toEqual([]);
   });
 
-  test("a retried message does not count as pending while it was a dead letter", async () => {
+  scenario("a retried message does not count as pending while it was a dead letter", async () => {
     await using host = await machine();
     await host.run(0, "enqueue --kind k --to bad");
     await host.cron(0, 1);
@@ -137,7 +141,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.pending(23)).toStartWith("0000");
   });
 
-  test("a message counts as pending while the runs have nothing to do", async () => {
+  scenario("a message counts as pending while the runs have nothing to do", async () => {
     await using host = await machine();
     await host.cron(0, 1);
     await host.run(12, "enqueue --kind k --to me --delay 3h");

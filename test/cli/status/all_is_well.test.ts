@@ -6,6 +6,7 @@ import { many } from "../../fixtures/store/reading.ts";
 import { FAILED, only } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -22,8 +23,8 @@ async function minutes(desk: Desk, count: number): Promise<void> {
   for (let run = 0; run < count; run++) await desk.tick(60);
 }
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   for (const [name, message, fix] of [
     ["dead letter", { max_attempts: 1 }, "retry"],

@@ -131,7 +131,10 @@ export class Desk extends Workstation {
   }
 }
 
-export function scenariosIn(open: () => Promise<World>, declare = test) {
+export function scenariosIn(
+  open: () => Promise<World>,
+  declare: (title: string, body: () => Promise<void>) => void = test,
+) {
   return (name: string, body: (desk: Desk, world: World) => Promise<void>): void => {
     declare(name, async () => {
       await using world = await open();

@@ -7,10 +7,10 @@ import { createInspector, surroundingsOf } from "../../../src/app/status/surroun
 import { causeOf } from "../../../src/diagnostics/waiting_cause.ts";
 import { fixesOn, type OperatorStep, stepsOfFixes } from "../../../src/web/page/steps.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { ordinaryIf } from "../../support/matrix.ts";
 import { only, type World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
 import { CAUSES, refusal, Sender } from "./waiting_causes.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -101,11 +101,11 @@ async function follow(advice: Advice, desk: Desk, sender: Sender): Promise<strin
 }
 
 forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
   // The engines differ only in their queries, and `status` makes those of the other places too.
   const cases = CASES.filter(({ place }) => engine === "sqlite" || place === "status");
 
-  for (const [at, { cause, way, arrange, missing, isPaused, place }] of cases.entries()) {
-    const scenario = scenariosIn(open, ordinaryIf(at < 2));
+  for (const { cause, way, arrange, missing, isPaused, place } of cases) {
     const besides = `${isPaused ? ", in a pause" : ""}${missing ? `, without a ${missing}` : ""}`;
 
     scenario(`${place} helps a message that waits for ${way}${besides}`, async (desk, world) => {

@@ -11,6 +11,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { DISPATCH } from "../../support/workstation.ts";
 import { FAILED, type World } from "../../support/world.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -45,8 +46,8 @@ async function serveDigest(world: World): Promise<void> {
   await world.store.advanceSchedules([{ ...change, served: JSON.stringify(served) }], null);
 }
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   for (const [name, lost, later] of [
     ["key", { ...BEAT, ...DIES }, BEAT],

@@ -5,6 +5,7 @@ import { fail } from "../../fixtures/store/trouble.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { Claim, World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -28,8 +29,8 @@ const BLOCKERS: [string, 0 | 1, Partial<Claim>, (desk: Desk, world: World) => un
   ],
 ];
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   for (const [cause, code, claim, block] of BLOCKERS) {
     const interrupt = async (desk: Desk, world: World): Promise<void> => {

@@ -13,6 +13,7 @@ import {
   THROTTLED,
 } from "../../fixtures/store/trouble.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
+import { fewOnPostgres, sample } from "../../support/long.ts";
 
 setDefaultTimeout(120_000);
 
@@ -20,8 +21,8 @@ async function entries(desk: Desk): Promise<{ why: string }[]> {
   return JSON.parse((await desk.runLineUnchecked("status --json")).stdout).troubles;
 }
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   for (const [what, message, code] of [
     ["failing messages", {}, 0],
@@ -69,7 +70,7 @@ forEachEngine((open) => {
     });
   }
 
-  for (const count of [3, 4, 40, 50, 51, 300])
+  for (const count of sample(4, [3, 4, 50, 51, 40, 300]))
     scenario(`${count} open circuit breakers`, async (desk, world) => {
       await fail(world, customers("c", count), "HTTP 502", TOUCHY);
       await world.enqueueAll(many(2, () => ({ deliver_to: "c2" })));
@@ -89,7 +90,7 @@ forEachEngine((open) => {
       expect(await world.store.circuits()).toEqual([]);
     });
 
-  for (const count of [50, 51, 52, 300])
+  for (const count of sample(3, [50, 51, 52, 300]))
     scenario(`${count} holds hide nothing, and are all counted`, async (desk, world) => {
       await failOften(world, [{ deliver_to: "sick" }], "HTTP 500");
       await world.enqueueAll(customers("h", count, 3));
@@ -163,7 +164,7 @@ forEachEngine((open) => {
     expect(await desk.status(1)).toContain("At least 50 messages are waiting: no runner");
   });
 
-  for (const each of [2, 15])
+  for (const each of sample(1, [15, 2]))
     scenario(
       `5,000 destinations with ${each} messages behind each breaker take 60 lines`,
       async (desk, world) => {

@@ -12,6 +12,7 @@ import { T0 } from "../../support/basics.ts";
 import { Looking } from "../../web/looking.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -27,8 +28,8 @@ function ranking(world: World, once: boolean, priorities: Record<string, Priorit
   return (limits: Partial<Claim>) => world.claim(limits, options);
 }
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   scenario("an expired ping needs attention until it is sent again", async (desk, world) => {
     await desk.tick(0);

@@ -7,6 +7,7 @@ import { T0 } from "../../support/basics.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { World } from "../../support/world.ts";
 import { scenariosIn } from "./desk.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -26,8 +27,8 @@ function retriesOn(screen: string): string[] {
   return [...screen.matchAll(/ {2}outbox (retry .*)/g)].map(([, line = ""]) => line);
 }
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   for (const ageS of [60, 2 * DAY])
     for (const [name, expiries, destinations] of [

@@ -9,6 +9,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { until, WAITS, Workstation } from "../../support/workstation.ts";
 import type { Claim, World } from "../../support/world.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
+import { fewOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(120_000);
 
@@ -21,8 +22,8 @@ async function occupy(world: World, who: "run" | "worker", claim: Partial<Claim>
   await world.advanceClock(59);
 }
 
-forEachEngine((open) => {
-  const scenario = scenariosIn(open);
+forEachEngine((open, engine) => {
+  const scenario = scenariosIn(open, fewOnPostgres(engine));
 
   for (const [who, messages, running] of [
     ["run", many(10), 4],

@@ -21,7 +21,7 @@ jobs:
 
   build:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     container: { image: "node:26-bookworm", options: --privileged --init --shm-size=2g }
     steps:
       - uses: actions/checkout@v6
@@ -29,7 +29,7 @@ jobs:
       - run: chown -R root:root .
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
-      - run: npm run provision test:release
+      - run: npm run provision test:long test:release
       - run: npm run release
       - run: npm run test:release
       - uses: actions/upload-artifact@v4

@@ -27,7 +27,8 @@ try {
   const built = join(aside, "outbox");
   await compileOutbox(built, { version, commit: exactCommit() });
   proveItRuns(built);
-  renameSync(built, target);
+  const isUpToDate = to === undefined && (await haveSameBytes(built, target));
+  if (!isUpToDate) renameSync(built, target);
   if (to !== undefined) reportInstall(target, directory);
   else console.log(`dist/outbox ${version}, ${Math.round(Bun.file(target).size / 1_000_000)} MB`);
   if (man !== undefined) await installManPage(resolve(man, "man1/outbox.1"));
@@ -36,6 +37,12 @@ try {
   process.exitCode = 1;
 } finally {
   if (aside !== undefined) rmSync(aside, { recursive: true, force: true });
+}
+
+/** Suites that run side by side each build, and must not replace the file under the others. */
+async function haveSameBytes(built: string, target: string): Promise<boolean> {
+  if (Bun.file(built).size !== Bun.file(target).size) return false;
+  return Buffer.compare(await Bun.file(built).bytes(), await Bun.file(target).bytes()) === 0;
 }
 
 function reportInstall(target: string, directory: string): void {

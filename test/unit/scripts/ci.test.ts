@@ -8,15 +8,12 @@ import { commandsOf, jobsOf } from "../../fixtures/workflows.ts";
 import { scratch } from "../../support/basics.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-const SUITES = [
-  "test:slow",
-  "test:first-use",
-  "test:upgrade",
-  "test:postgres",
-  "test:system",
-  "test:web",
-  "torture:quick",
-];
+const COMPUTING = ["test:slow", "test:upgrade", "torture:quick"];
+const WAITING = ["test:first-use", "test:postgres", "test:system", "test:web"];
+const SUITES = [...COMPUTING, ...WAITING];
+
+const callsOf = (suites: readonly string[]): string[] =>
+  suites.flatMap((name) => [`npm run provision ${name}`, `npm run ${name}`]);
 
 /** Runs CI with an npm that passes three tests in each suite, but runs `script` for these arguments. */
 function ci(args = "none", script = ":"): { code: number; lines: string[]; calls: string[] } {
@@ -31,6 +28,7 @@ function ci(args = "none", script = ":"): { code: number; lines: string[]; calls
   writeFileSync(bin.file("ps"), "", { mode: 0o700 });
   const run = Bun.spawnSync(["bash", join(ROOT, ".ci/run")], {
     env: { PATH: `${bin.path}:/usr/bin:/bin`, TMPDIR: bin.path },
+    timeout: 50_000,
   });
   const linesOf = (text: string): string[] => text.trimEnd().split("\n");
   const calls = linesOf(readFileSync(bin.file("calls"), "utf8"));
@@ -39,11 +37,19 @@ function ci(args = "none", script = ":"): { code: number; lines: string[]; calls
 
 test("CI runs npm test, then installs and runs each suite, and prints their times", () => {
   const { code, lines, calls } = ci();
-  const provisioned = SUITES.flatMap((name) => [`npm run provision ${name}`, `npm run ${name}`]);
-  expect(calls).toEqual(["npm test", ...provisioned]);
+  expect([calls[0], calls.length]).toEqual(["npm test", 1 + 2 * SUITES.length]);
+  for (const wanted of [COMPUTING, WAITING].map(callsOf))
+    expect(calls.filter((call) => wanted.includes(call))).toEqual(wanted);
   const timed = lines.flatMap((line) => /^ok +(\S+) +\d+ s +3 passed$/.exec(line)?.[1] ?? []);
   expect(timed).toEqual(["test", ...SUITES]);
   expect([code, lines.at(-1)]).toEqual([0, "24 passed, 0 failed"]);
+});
+
+test("the suites that wait run beside those that compute", () => {
+  const untilWebHasBegun = `until grep -qx "npm run test:web" "$TMPDIR/calls"; do sleep 0.01; done`;
+  const { code, calls } = ci("run test:slow", `${untilWebHasBegun}; echo "3 passed, 0 failed"`);
+  expect(code).toBe(0);
+  expect(calls.indexOf("npm run test:web")).toBeLessThan(calls.indexOf("npm run test:upgrade"));
 });
 
 test.each([
@@ -57,7 +63,8 @@ test.each([
   ["run test:upgrade", "exit 0", 1, "21 passed, 1 failed"],
 ])("CI goes on, and fails, if npm %s does: %s", (args, script, exitCode, lastLine) => {
   const { code, lines, calls } = ci(args, script);
-  expect([code, lines.at(-1), calls.at(-1)]).toEqual([exitCode, lastLine, "npm run torture:quick"]);
+  expect([code, lines.at(-1)]).toEqual([exitCode, lastLine]);
+  expect(calls).toContainValues(["npm run torture:quick", "npm run test:web"]);
   const failed = lines.flatMap((line) => /^FAILED +(\S+)/.exec(line)?.[1] ?? []);
   expect(failed).toEqual(args.split(" ").slice(-1));
 });
@@ -67,13 +74,13 @@ test("the summary names the tests that failed, because a log may show only its e
   const { lines } = ci("run test:slow", script);
   const at = lines.findIndex((line) => line.startsWith("FAILED  test:slow"));
   expect(lines[at + 1]).toBe("          a.test.ts: 100% sure");
-  expect(lines[at + 2]).toStartWith("ok      test:first-use");
+  expect(lines[at + 2]).toStartWith("ok      test:upgrade");
 });
 
 test("GitHub runs the commands of CI, with root, Debian 12 and the full history", () => {
   const { test: quick, suite } = jobsOf("check");
   const commands = [quick, suite].flatMap(commandsOf).filter((line) => line.startsWith("npm "));
-  expect(commands).toEqual(ci().calls);
+  expect(commands.toSorted()).toEqual(ci().calls.toSorted());
   expect(suite?.container?.image).toEndWith("bookworm");
   expect(suite?.container?.options).toContain("--privileged");
   expect(suite?.steps?.[0]?.with).toEqual({ "fetch-depth": 0 });
@@ -82,7 +89,7 @@ test("GitHub runs the commands of CI, with root, Debian 12 and the full history"
 test("npm test runs without ps, with NODE_ENV=production and behind a proxy", () => {
   const env = { NODE_ENV: "production", http_proxy: "http://proxy.invalid" };
   const { lines } = ci("test", 'echo "$NODE_ENV $http_proxy"');
-  expect(lines.slice(0, 2)).toEqual(["hid ps", Object.values(env).join(" ")]);
+  expect(lines.slice(1, 3)).toEqual(["hid ps", Object.values(env).join(" ")]);
   expect(jobsOf("check")["test"]?.steps?.slice(1)).toEqual([
     { uses: expect.stringMatching(/^actions\/setup-node@/), with: { "node-version": 26 } },
     { run: "sudo rm /usr/bin/ps" },

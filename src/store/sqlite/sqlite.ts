@@ -4,7 +4,7 @@
  */
 import { MESSAGE_FIELDS } from "../../core/fields.ts";
 import type { Driver, DriverOption, Handle, Params, Statement } from "./driver.ts";
-import { asInNewerBun, bunDriver, IS_OLDER_BUN } from "./drivers/bun.ts";
+import { bunDriver } from "./drivers/bun.ts";
 
 export type { Handle, Params } from "./driver.ts";
 
@@ -27,7 +27,7 @@ export function statement<Row>(db: Handle, sql: string): Statement<Row> {
   progress?.();
   const prepared = db.query(sql);
   prepared.safeIntegers?.(false);
-  return (IS_OLDER_BUN && !db.driver ? asInNewerBun(prepared, db) : prepared) as Statement<Row>;
+  return prepared as Statement<Row>;
 }
 
 /** Runs a query of one column and returns its values. */

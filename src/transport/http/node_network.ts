@@ -1,6 +1,6 @@
 /**
  * The network of the library, on Node and Bun. Node's `fetch` cannot connect to a checked address
- * under the host's name, and older versions of Bun have no `FetchSession`. It never uses a proxy.
+ * under the host's name. It never uses a proxy.
  */
 import type { Agent, ClientRequest } from "node:http";
 import type { LookupFunction, Socket } from "node:net";
@@ -21,13 +21,11 @@ const NEXT_ADDRESS_MS = 1_500;
 const UNREAD_MS = 3_000;
 
 const IS_BUN = "bun" in process.versions;
-/** Before 1.4, Bun's `node:http` is built on its `fetch`, and ignores the agent. */
-const IS_OLD_BUN = /^1\.[0-3]\./.test(process.versions["bun"] ?? "");
 
 export const nodeNetwork: Network = {
   resolve: resolveName,
   names: hostLookups,
-  takesAddresses: () => !IS_OLD_BUN && !isAgentForced(),
+  takesAddresses: () => !isAgentForced(),
   fetch(href, init) {
     // On Node, properties that follow a spread are slow, so this object is written out.
     const { method, headers, body, tls, signal, addresses } = init as unknown as Post;
@@ -69,7 +67,7 @@ function newRequest(post: Post, agent: Agent): ClientRequest {
 
   // These options are left out for an IP address, which does not need them, because `node:http`
   // copies its options several times.
-  if (!IS_OLD_BUN && !/^[\d.]+$|:/.test(url.hostname))
+  if (!/^[\d.]+$|:/.test(url.hostname))
     Object.assign(options, {
       addresses,
       lookup: lookupFor(post),
@@ -161,8 +159,9 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
 }
 
 /**
- * Bun 1.4.3 keeps a destroyed TLS connection open for as long as it has unsent data. `node:http`
- * also destroys sockets itself, as for a malformed response, and reports that only afterwards.
+ * Bun (1.5.0) can keep a destroyed TLS connection open for ten seconds if it has unsent data.
+ * `node:http` also destroys sockets itself, as for a malformed response, and reports that only
+ * afterwards.
  */
 function dropUnsentOnDestroy(socket: Socket): void {
   const destroy = socket["_destroy"].bind(socket);
@@ -174,34 +173,4 @@ function dropUnsentOnDestroy(socket: Socket): void {
 
 function reset(socket: Socket | null): void {
   if (socket) Reflect.get(socket, "_handle")?.terminate?.();
-}
-
-function proxyVariable(): string | undefined {
-  return Object.keys(process.env).find((it) => /^https?_proxy$/i.test(it) && process.env[it]);
-}
-
-/** Before 1.4, Bun keeps using a proxy even if the program has since deleted its variable. */
-const PROXY_AT_START = IS_OLD_BUN ? proxyVariable() : undefined;
-
-/**
- * Returns why this runtime cannot send a request as it should, or null.
- * @param pinned the URL, if the request goes to an address that was checked
- */
-export function runtimeProblem(
-  headers: Readonly<Record<string, string>> = {},
-  pinned?: URL,
-): string | null {
-  if (!IS_OLD_BUN) return null;
-
-  const bun = `Bun ${process.versions["bun"]}`;
-  const proxy = PROXY_AT_START ?? proxyVariable();
-  if (proxy !== undefined)
-    return `${bun} would send webhooks through the proxy in ${proxy}, past the check for private addresses; upgrade to Bun 1.4, or start it without that variable`;
-
-  if (pinned?.protocol === "https:" && pinned.port !== "")
-    return `${bun} cannot verify a certificate on a port other than 443; upgrade to Bun 1.4`;
-
-  const name = Object.keys(headers).find((it) => /\P{ASCII}/u.test(headers[it] ?? ""));
-  if (name === undefined) return null;
-  return `${bun} would garble the header ${name}, which is not ASCII; upgrade to Bun 1.4`;
 }

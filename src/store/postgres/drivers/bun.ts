@@ -50,9 +50,9 @@ export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
   );
 
   const sslMode = SSL_MODES[options.sslMode] ?? "verify-full";
-  // An object as `tls` would make TLS mandatory. Bun 1.3 takes a mode only from the URL.
+  // An object as `tls` would make TLS mandatory.
   const isOptional = sslMode === "prefer" || sslMode === "disable";
-  const tls = isOptional && !Bun.version.startsWith("1.3.") ? sslMode : options.tls;
+  const tls = isOptional ? sslMode : options.tls;
 
   const login = { hostname, port, path, username, password, database, tls, channelBinding };
   return { connect: (config) => openSession(config, sslMode, { ...login, connection }) };

@@ -1,6 +1,6 @@
 /** The driver for `bun:sqlite`. It loads that module on first use, so Node can import this file. */
 import type * as BunSqlite from "bun:sqlite";
-import type { Driver, Handle, Params, Statement } from "../driver.ts";
+import type { Driver } from "../driver.ts";
 
 /**
  * Bun caches 20 statements by default, and a busy runner needs nearly as many. With one statement
@@ -24,25 +24,3 @@ export const bunDriver: Driver = {
   },
   deserialize: (bytes) => load().Database.deserialize(bytes, { strict: true }),
 };
-
-export const IS_OLDER_BUN: boolean = /^1\.(?:[0-3]|4\.[0-3])\b/.test(process.versions.bun ?? "");
-
-/**
- * Adapts a statement of Bun before 1.4.4. There a parameter's name needs its `$` unless the
- * connection is strict, and `changes` includes the rows that triggers changed.
- */
-export function asInNewerBun(prepared: Statement<unknown>, db: Handle): Statement<unknown> {
-  // In Bun 1.3, a statement that did not fit in the cache keeps the database from closing.
-  load().Database.MAX_QUERY_CACHE_SIZE = Math.max(load().Database.MAX_QUERY_CACHE_SIZE, 1_000);
-
-  const named = (params: Params): Params => ({
-    ...params,
-    ...Object.fromEntries(Object.entries(params).map(([name, value]) => [`$${name}`, value])),
-  });
-  const all = (params: Params): unknown[] => prepared.all(named(params));
-  const run = (params: Params): { changes: number } => {
-    prepared.run(named(params));
-    return { changes: Number((db.query("SELECT changes() AS n").get({}) as { n: unknown }).n) };
-  };
-  return { get: (params) => prepared.get(named(params)), all, iterate: all, run };
-}

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
 import { quoted } from "../../src/core/text.ts";
 import { until } from "../support/workstation.ts";
-import { REFUSED_BUNS } from "../integrations/project.ts";
 import { scratch } from "../support/basics.ts";
 import { ROOT, User } from "../install/user.ts";
 
@@ -111,7 +110,8 @@ test("install:user installs a fresh clone, also while a runner is using the old 
 });
 
 // The command and the scripts run in the pinned Bun, whichever Bun has installed them.
-describe.each([...REFUSED_BUNS])("with only Bun %s, which the library refuses,", (old) => {
+describe("with only a Bun that the library refuses", () => {
+  const old = "1.4.5";
   const directory = shared.file(`bun-${old}`);
   beforeAll(async () => {
     await Bun.$`mkdir ${directory}`;

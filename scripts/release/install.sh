@@ -72,7 +72,7 @@ install() {
     verify "$name"
   done
   gzip -dc "$work/$file" >"$work/outbox" ||
-    fail "cannot unpack $file into $to" "check that 260 MB of disk space is free"
+    fail "cannot unpack $file into $to" "check that 160 MB of disk space is free"
   chmod 755 "$work/outbox"
   said=$("$work/outbox" version 2>&1) || fail "$file does not run on this system: $said" "$(advice)"
 

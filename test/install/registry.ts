@@ -7,7 +7,7 @@ import { ROOT } from "./user.ts";
 
 /**
  * Serves the packages in node_modules. Bun's package contains a script that starts the running Bun
- * instead of a 100 MB copy; test/release installs the real package.
+ * instead of a 160 MB copy; test/release installs the real package.
  */
 export async function startRegistry(directory: string): Promise<Bun.Server<undefined>> {
   const routes: Record<string, (request: Request) => Response> = {};

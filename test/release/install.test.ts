@@ -160,7 +160,7 @@ test("a full disk leaves the old installation, and no other file", () => {
     const { code, text } = user.sh(`sh ${RELEASE}/install.sh --from ${RELEASE}`);
     expect({ code, text }).toEqual({
       code: 1,
-      text: expect.stringContaining("260 MB") as string,
+      text: expect.stringContaining("160 MB") as string,
     });
     expect(readdirSync(bin)).toEqual(["outbox"]);
     expect(user.sh("outbox").text).toBe("mine\n");

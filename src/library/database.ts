@@ -1,4 +1,7 @@
 /** The supported database clients. The types are structural, so none needs to be installed. */
+/** @internal */
+// oxlint-disable-next-line import/no-unassigned-import
+import "./runtime.ts";
 import { TABLES } from "../store/sqlite/version.ts";
 
 /** The tables that outbox creates in SQLite. Exclude them from your schema tool (docs/orms.md). */

@@ -1,7 +1,7 @@
 /**
  * Refuses an old runtime when the library loads. Package managers at most warn about `engines`, and
- * such a runtime would fail much later, in the middle of a delivery. `index.ts` imports this file
- * first, so that no other module can fail before it.
+ * such a runtime would fail much later, in the middle of a delivery. This is the first import of
+ * the library's first module, `database.ts`, so that no other module can fail before it.
  */
 
 const bun: string | undefined = process.versions.bun;

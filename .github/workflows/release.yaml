@@ -19,9 +19,21 @@ jobs:
       - run: npm run provision test:integrations
       - run: npm run test:integrations
 
-  build:
+  long:
     runs-on: ubuntu-latest
     timeout-minutes: 120
+    container: { image: "node:26-bookworm", options: --privileged --init --shm-size=2g }
+    steps:
+      - uses: actions/checkout@v6
+      - run: chown -R root:root .
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: npm run provision test:long
+      - run: npm run test:long
+
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
     container: { image: "node:26-bookworm", options: --privileged --init --shm-size=2g }
     steps:
       - uses: actions/checkout@v6
@@ -29,7 +41,7 @@ jobs:
       - run: chown -R root:root .
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
-      - run: npm run provision test:long test:release
+      - run: npm run provision test:release
       - run: npm run release
       - run: npm run test:release
       - uses: actions/upload-artifact@v4
@@ -37,7 +49,7 @@ jobs:
 
   # Only this job may write to the repository, and it runs no package's code.
   publish:
-    needs: [check, integrations, build]
+    needs: [check, integrations, long, build]
     runs-on: ubuntu-latest
     permissions: { contents: write }
     steps:

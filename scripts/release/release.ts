@@ -54,7 +54,7 @@ function refused(): string | null {
       cwd: root,
       stdio: ["ignore", "inherit", "inherit"],
     }).success;
-  return passes() && passes("--slow") && passes("--long") && passes("--mutations")
+  return passes() && passes("--slow") && passes("--mutations")
     ? null
     : "the checks fail; fix what they report";
 }

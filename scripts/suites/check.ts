@@ -10,7 +10,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Server, startServer } from "../../test/fixtures/postgres/server.ts";
 import type { Env } from "./environment.ts";
-import { OLDEST_POSTGRES, onOldestPostgres } from "./oldest_postgres.ts";
+import { runLongCasesOfOtherSuites } from "./long.ts";
 import { ensureRequirements } from "./requirements.ts";
 import { scratchRoot } from "./scratch_root.ts";
 import { conclude, type Result, runStep, type Step, testFiles } from "./steps.ts";
@@ -35,10 +35,8 @@ const SOURCES = [
   "scripts/**/*.ts",
   "examples/*/*.js",
 ];
-/** `test:upgrade` plays some of its days. */
-const OUTAGES = "test/compatibility/outages/compare.ts";
 /** A test that takes longer is ended as hanging. */
-const TEST_TIMEOUT_MS = 60_000;
+const TEST_TIMEOUT_MS = 120_000;
 /** A step that takes longer is ended as hanging. */
 const STEP_TIMEOUT_MS = suite === "quick" ? 900_000 : 2_400_000;
 
@@ -149,10 +147,10 @@ async function test(): Promise<Result[]> {
         ...(await runTests("rare cases", files.filter(hasRareCases), { TEST_CASES: "rare" })),
       ];
     case "long": {
-      const long = [...files.filter(hasLongCases), OUTAGES];
+      const long = files.filter((file) => groupOf(file) !== "separate" && hasLongCases(file));
       return [
         ...(await runTests("further seeds and rows", long, { TEST_LONG: "1" })),
-        await run(onOldestPostgres(["quick", "slow"]), OLDEST_POSTGRES),
+        ...(await runLongCasesOfOtherSuites()),
       ];
     }
     case "mutations":

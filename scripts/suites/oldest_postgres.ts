@@ -7,12 +7,12 @@ import { type Group, groupOf } from "./test_groups.ts";
 /** With these variables, each test process starts its own server of that version. */
 export const OLDEST_POSTGRES: Env = { TEST_POSTGRES_BIN: BIN, TEST_POSTGRES_URL: undefined };
 
-/** Returns a step with the store's files of these groups. It leaves out the halves for SQLite. */
-export function onOldestPostgres(groups: readonly Group[]): Step {
+/** Returns a step with the store's files of this group. It leaves out the halves for SQLite. */
+export function onOldestPostgres(group: Group): Step {
   const files = testFiles("test/{store/contract,postgres}/**/*.test.ts");
   return {
     name: "oldest-postgres",
     args: ["--parallel=2", "--no-isolate", "--timeout=120000", "--test-name-pattern=^(?!SQLite)"],
-    tests: files.filter((file) => groups.includes(groupOf(file))),
+    tests: files.filter((file) => groupOf(file) === group),
   };
 }

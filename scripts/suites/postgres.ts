@@ -13,6 +13,6 @@ const tests = testFiles("test/cluster/**/*.test.ts");
 conclude(
   await Promise.all([
     runLongStep({ name: "cluster", args: ["--timeout=120000"], tests }, OLDEST_POSTGRES),
-    runLongStep(onOldestPostgres(["quick"]), OLDEST_POSTGRES),
+    runLongStep(onOldestPostgres("quick"), OLDEST_POSTGRES),
   ]),
 );

@@ -35,12 +35,6 @@ const FAKETIME: Requirement = {
   debian: "libfaketime",
 };
 
-const OLDEST_POSTGRES: Requirement = {
-  isMet: () => existsSync(join(POSTGRES_15, "pg_basebackup")),
-  fix: "install the Debian package postgresql-15, or set TEST_POSTGRES_BIN",
-  debian: "postgresql-15",
-};
-
 const PS = program("ps", "procps");
 
 /** Debian's Node is too old. */
@@ -62,16 +56,19 @@ const RECEIVERS: readonly Requirement[] = [
   },
 ];
 
-export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
+const OF_SINGLE_SUITES = {
   "test:slow": [],
-  "test:long": [OLDEST_POSTGRES],
   "test:mutations": [],
   "test:first-use": [program("tmux"), PS],
   "test:upgrade": [program("git"), HISTORY],
   "test:postgres": [
     ROOT_USER,
     FAKETIME,
-    OLDEST_POSTGRES,
+    {
+      isMet: () => existsSync(join(POSTGRES_15, "pg_basebackup")),
+      fix: "install the Debian package postgresql-15, or set TEST_POSTGRES_BIN",
+      debian: "postgresql-15",
+    },
     debian("python3-psycopg", () => succeeds("/usr/bin/python3 -c 'import psycopg'")),
     program("ip", "iproute2"),
     program("nsenter", "util-linux"),
@@ -128,6 +125,15 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
     PS,
     debian("musl", () => existsSync("/lib/ld-musl-x86_64.so.1")),
     debian("libc6-arm64-cross", () => existsSync("/usr/aarch64-linux-gnu/lib/libc.so.6")),
+  ],
+};
+
+export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
+  ...OF_SINGLE_SUITES,
+  "test:long": [
+    ...OF_SINGLE_SUITES["test:postgres"],
+    ...OF_SINGLE_SUITES["test:system"],
+    ...OF_SINGLE_SUITES["test:web"],
   ],
 };
 

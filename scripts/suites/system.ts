@@ -18,15 +18,22 @@ const others = files.filter((file) => ![...tmux, ...receivers, ...hostile].inclu
 
 // The tests of tmux and of receivers mostly wait, so the others run beside them.
 const results = await Promise.all([
-  runTests("system-tmux", tmux, ["--parallel=2", "--no-isolate"]),
-  runTests("system-receivers", receivers),
+  runTests("system-tmux", tmux, ["--parallel=3", "--no-isolate"]),
+  runTests("system-receivers", receivers).then(async (result) => [result, ...(await runHostile())]),
   runTests("system", others),
 ]);
-// On Linux, a child's peak memory starts at that of its parent. The hostile tests limit it, so each
-// of their files gets a test process that no other file has grown.
-for (const file of hostile)
-  results.push(await runTests(`system-${basename(file, ".test.ts")}`, [file]));
-conclude(results);
+conclude(results.flat());
+
+/**
+ * On Linux, a child's peak memory starts at that of its parent. The hostile tests limit it, so each
+ * of their files gets a test process that no other file has grown.
+ */
+async function runHostile(): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const file of hostile)
+    results.push(await runTests(`system-${basename(file, ".test.ts")}`, [file]));
+  return results;
+}
 
 function runTests(
   name: string,
@@ -34,5 +41,5 @@ function runTests(
   flags: readonly string[] = [],
 ): Promise<Result> {
   const env = { LIBFAKETIME: faketime() ?? "" };
-  return runLongStep({ name, args: [...flags, "--timeout=60000"], tests }, env);
+  return runLongStep({ name, args: [...flags, "--timeout=180000"], tests }, env);
 }

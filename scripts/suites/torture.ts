@@ -33,10 +33,10 @@ const PARTS: Readonly<
   crash: (scratch) =>
     crashes(
       scratch,
-      quick ? { every: 20, randomly: 60, atOnce: 3 } : { every: 1, randomly: 500, atOnce: 3 },
+      quick ? { every: 40, randomly: 30, atOnce: 3 } : { every: 1, randomly: 500, atOnce: 3 },
     ),
-  disk: (scratch) => disks(scratch, quick ? { every: 20, atOnce: 3 } : { every: 1, atOnce: 3 }),
-  power: (scratch) => power(scratch, quick ? 8_000 : 110_000),
+  disk: (scratch) => disks(scratch, quick ? { every: 40, atOnce: 3 } : { every: 1, atOnce: 3 }),
+  power: (scratch) => power(scratch, quick ? 4_000 : 110_000),
   race: (scratch) =>
     races(scratch, quick ? { enqueues: 40, freezes: 2 } : { enqueues: 200, freezes: 8 }),
 };

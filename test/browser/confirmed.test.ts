@@ -6,6 +6,7 @@ import { browserOfFile } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { CANCEL, DEAD, LIST, PURGE, RETRY } from "./views.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 const PENDING = `${LIST}&status=pending`;
@@ -18,7 +19,7 @@ async function show(home: Workstation, query: string) {
   return { tab, [Symbol.asyncDispose]: () => all.disposeAsync() };
 }
 
-describe.each([...ENGINES])("%s", (engine) => {
+describe.each(sample(1, ENGINES))("%s", (engine) => {
   test("a cancel reaches messages that were attempted while its dialog was open", async () => {
     await using place = await homeOn(engine);
     const { home } = place;

@@ -6,11 +6,12 @@ import { ENGINES, office } from "./office.ts";
 import { browserOfFile } from "./scene.ts";
 import { WIDTHS } from "./tab.ts";
 import { LIST } from "./views.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 const WAITING = `${LIST}&status=pending&to=ann`;
 
-describe.each([...ENGINES])("on %s", (engine) => {
+describe.each(sample(1, ENGINES))("on %s", (engine) => {
   test("a read-only page says so at every width, and names the flag", async () => {
     await using shown = await office(browser, engine, { flags: ["--read-only"] });
     const { tab } = shown;

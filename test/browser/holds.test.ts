@@ -5,6 +5,7 @@ import type { Workstation } from "../support/workstation.ts";
 import { ENGINES, office } from "./office.ts";
 import { browserOfFile } from "./scene.ts";
 import { LIST } from "./views.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 const ANN = `${LIST}&to=ann`;
@@ -16,7 +17,7 @@ async function holdsIn(home: Workstation, source = "default") {
   return lines.map((line) => JSON.parse(line) as { created_at: number; ends_at: number | null });
 }
 
-describe.each([...ENGINES])("on %s", (engine) => {
+describe.each(sample(1, ENGINES))("on %s", (engine) => {
   test("a hold shortens another only after its dialog has said so", async () => {
     await using shown = await office(browser, engine);
     const { tab, home } = shown;

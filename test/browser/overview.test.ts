@@ -5,11 +5,12 @@ import { barriers, flaws } from "./flaws.ts";
 import { browserOfFile } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 const UNTIL_KILLED = ["sh", "-c", "while kill -0 $PPID; do sleep 0.1; done"];
 
-describe.each([...ENGINES])("on %s", (engine) => {
+describe.each(sample(1, ENGINES))("on %s", (engine) => {
   test("a job is listed during its first run, and not if it reports elsewhere", async () => {
     await using place = await homeOn(engine);
     const { home } = place;

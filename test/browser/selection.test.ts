@@ -7,6 +7,7 @@ import { browserOfFile } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { LIST } from "./views.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 const PENDING = `${LIST}&status=pending`;
@@ -24,7 +25,7 @@ async function backlog(query: string, engine: (typeof ENGINES)[number] = "sqlite
   return { home, tab, [Symbol.asyncDispose]: () => all.disposeAsync() };
 }
 
-describe.each([...ENGINES])("on %s", (engine) => {
+describe.each(sample(1, ENGINES))("on %s", (engine) => {
   test.each([PENDING, LIST])("checked rows of %p stay checked during an attempt", async (query) => {
     await using shown = await backlog(query, engine);
     const { tab, home } = shown;

@@ -7,6 +7,7 @@ import { browserOfFile } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { LIST } from "./views.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 
@@ -18,7 +19,7 @@ async function show(home: Workstation, query: string) {
   return { tab, [Symbol.asyncDispose]: () => all.disposeAsync() };
 }
 
-describe.each([...ENGINES])("with a second source on %s", (engine) => {
+describe.each(sample(1, ENGINES))("with a second source on %s", (engine) => {
   test.each([
     ["a message", "?id=shop:1", "main"],
     ["the overview", "", ".destinations"],

@@ -7,11 +7,12 @@ import { browserOfFile, scene } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { DEAD, LIST, PURGE, RETRY } from "./views.ts";
+import { sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 const NOTES = "dialog .blocked";
 
-describe.each([...ENGINES])("on %s", (engine) => {
+describe.each(sample(1, ENGINES))("on %s", (engine) => {
   test("a message that is claimed while its dialog is open gets no advice to force", async () => {
     await using place = await homeOn(engine, { dispatch: GATED });
     const { home } = place;

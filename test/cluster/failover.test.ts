@@ -8,6 +8,7 @@ import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
 import { drained, Team } from "./team.ts";
 import { Traffic } from "./traffic.ts";
+import { sample } from "../support/long.ts";
 
 /** How long the primary lives on without its standby. */
 const FROZEN_MS = 1_000;
@@ -62,7 +63,7 @@ async function failOver(
   return { wrong, lost, twice };
 }
 
-test.each(["crashes", "vanishes", "crashes"] as const)(
+test.each(sample(2, ["crashes", "vanishes", "crashes"] as const))(
   "with a synchronous standby nothing is lost or sent twice when the primary %s",
   async (failure) => {
     expect(await failOver("sync", failure)).toEqual({ wrong: [], lost: 0, twice: 0 });

@@ -6,6 +6,7 @@ import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
 import { drained, type Member, Team } from "./team.ts";
 import { pick, Traffic } from "./traffic.ts";
+import { orLong } from "../support/long.ts";
 
 const KINDS = [...Array<string>(24).fill("plain"), ...Array<string>(6).fill("flaky"), "doomed"];
 
@@ -46,7 +47,7 @@ test("a storm loses nothing, and breaks neither a limit nor an order", async () 
   traffic.operate(members);
   await deliver(server, members);
 
-  for (let kills = 0; kills < 15; kills += 1) {
+  for (let kills = 0; kills < orLong(8, 15); kills += 1) {
     const member = pick(members);
     await member.stop("SIGKILL");
     member.start();

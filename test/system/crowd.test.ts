@@ -1,16 +1,16 @@
 /**
  * Many who enqueue at the same time beside a runner that is busy. `scripts/suites/system.ts` runs
- * this: it keeps the machine busy for a minute. Goal 10 of the benchmark measures how long they
- * wait.
+ * this. Goal 10 of the benchmark measures how long they wait.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { ID } from "../support/home.ts";
 import { until, Workstation } from "../support/workstation.ts";
+import { scaled } from "../support/long.ts";
 
 setDefaultTimeout(300_000);
 
 const ENQUEUERS = 8;
-const ENQUEUES = 2_000;
+const ENQUEUES = scaled(2_000);
 
 test("eight loops of enqueues beside a busy run: none fails, and every id is in the database once", async () => {
   using place = new Workstation().settings({
@@ -18,7 +18,7 @@ test("eight loops of enqueues beside a busy run: none fails, and every id is in 
   });
   // A backlog, so that the runner is busy from the beginning to the end.
   await place.enqueue(
-    ...Array.from({ length: ENQUEUES }, (_, at) => ({
+    ...Array.from({ length: Math.max(1_000, ENQUEUES) }, (_, at) => ({
       kind: "backlog",
       deliver_to: `seat-${at % 4}`,
     })),

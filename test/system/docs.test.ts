@@ -10,13 +10,15 @@ import { LOCAL_PAGES, readerOf, textOf } from "../docs/pages.ts";
 
 setDefaultTimeout(120_000);
 
-test.each(LOCAL_PAGES)(
-  "the examples of %s, in order, with python3 and the sqlite3 shell",
-  (page) => {
-    using reader = readerOf(page, true);
-    expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
-  },
+/** test/docs.test.ts follows the other pages in the same way. */
+const PAGES = LOCAL_PAGES.filter((page) =>
+  blocksOf(textOf(page)).some(({ language, text }) => /python|sqlite3/.test(`${language} ${text}`)),
 );
+
+test.each(PAGES)("the examples of %s, in order, with python3 and the sqlite3 shell", (page) => {
+  using reader = readerOf(page, true);
+  expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
+});
 
 test("messages that Python, JavaScript and the sqlite3 shell enqueue are delivered", () => {
   using reader = readerOf("docs/sql.md", true);

@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { hostClock } from "../../src/platform/host.ts";
 import { BINARY } from "../support/home.ts";
 import { Workstation } from "../support/workstation.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(240_000);
 
@@ -155,15 +156,18 @@ const IDLE: readonly (readonly [string, (place: Workstation) => Promise<unknown>
   ],
 ];
 
-test.each(IDLE)("an idle run writes nothing in an hour: %s", async (_, prepare) => {
-  using place = new Workstation();
-  await prepare(place);
-  const { marks, calls, before, after, said } = await anHourOf(place);
-  console.log(`${calls} calls in the hour, ${marks.length} that write`);
-  expect(marks).toEqual([]);
-  expect(after).toEqual(before);
-  expect(said).toBe("");
-});
+test.each(sample(1, IDLE.toReversed()))(
+  "an idle run writes nothing in an hour: %s",
+  async (_, prepare) => {
+    using place = new Workstation();
+    await prepare(place);
+    const { marks, calls, before, after, said } = await anHourOf(place);
+    console.log(`${calls} calls in the hour, ${marks.length} that write`);
+    expect(marks).toEqual([]);
+    expect(after).toEqual(before);
+    expect(said).toBe("");
+  },
+);
 
 test("what needs attention is noted once an hour, and else only a sign of life a minute", async () => {
   using place = new Workstation().settings({});

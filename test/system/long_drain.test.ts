@@ -1,15 +1,16 @@
 /**
  * A runner that delivers for long does not grow, however much its commands say.
- * `scripts/suites/system.ts` runs this. A row takes some 8 ms on two cores, so that 20,000 are two
- * minutes and a half; `OUTBOX_TEST_ROWS=100000 npm run test:system` is for the night.
+ * `scripts/suites/system.ts` runs this. A row takes some 8 ms on two cores. Kept output would exceed
+ * the limit 1,500 rows after the warm-up. OUTBOX_TEST_ROWS sets another number of rows.
  */
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
 import { sh, Workstation } from "../support/workstation.ts";
+import { orLong } from "../support/long.ts";
 
-const ROWS = Number(process.env["OUTBOX_TEST_ROWS"] ?? 20_000);
+const ROWS = Number(process.env["OUTBOX_TEST_ROWS"] ?? orLong(6_500, 20_000));
 /**
  * After this share of the rows every buffer has found its size: 10,000 of 100,000, and never less
  * than 4,000.

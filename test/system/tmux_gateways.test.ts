@@ -6,6 +6,7 @@ import { quoted } from "../../src/core/text.ts";
 import { until } from "../support/workstation.ts";
 import { freePort } from "../fixtures/postgres/server.ts";
 import { agent, Desk, SOURCES, submitted } from "../fixtures/tmux/desk.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(180_000);
 
@@ -40,7 +41,7 @@ function claude(desk: Desk): string {
   return agent("seat-1").replace(quoted(process.execPath), "claude");
 }
 
-describe.each([...SOURCES])("through %s", (source) => {
+describe.each(sample(1, SOURCES))("through %s", (source) => {
   test.each([
     ["ssh", SSH, "ssh"],
     ["autossh", SSH.replace("ssh", "autossh -M 0"), "autossh"],

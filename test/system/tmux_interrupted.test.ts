@@ -4,6 +4,7 @@ import { DEFAULT_PING_TEXT } from "../../src/core/revival.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { ReplayDesk } from "../fixtures/tmux/replay_desk.ts";
 import { until } from "../support/workstation.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(180_000);
 
@@ -45,7 +46,7 @@ test.each([
   expect([desk.read("work"), desk.run("outbox status --check")]).toEqual(["", ""]);
 });
 
-test.each(["sqlite", "postgres"])(
+test.each(sample(1, ["sqlite", "postgres"]))(
   "on %s, the next look cancels the ping of a closed session, and no other",
   async (engine) => {
     await using schema = engine === "postgres" ? await freshSchema() : null;

@@ -3,10 +3,11 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { CTRL_END, ReplayDesk } from "../fixtures/tmux/replay_desk.ts";
 import { until } from "../support/workstation.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(180_000);
 
-test.each(["sqlite", "postgres"])(
+test.each(sample(1, ["sqlite", "postgres"]))(
   "on %s, a dialog, a hidden conversation and a hang each raise one alert",
   async (engine) => {
     await using schema = engine === "postgres" ? await freshSchema() : null;

@@ -6,6 +6,7 @@ import { CRONTAB } from "../docs/reader.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
 import { until } from "../support/workstation.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(180_000);
 
@@ -19,7 +20,7 @@ const agentOf = (desk: WatchedDesk) => JSON.parse(desk.run("outbox status --json
 const minutesToPings = (desk: WatchedDesk) =>
   desk.pings("--status pending").map((it) => Math.round((it.next_attempt_at - it.created_at) / 60));
 
-describe.each(["sqlite", "postgres"])("on %s", (engine) => {
+describe.each(sample(1, ["sqlite", "postgres"]))("on %s", (engine) => {
   async function deskOn(stack: AsyncDisposableStack, source?: "ps"): Promise<WatchedDesk> {
     const desk = stack.use(new WatchedDesk("--agents --watch", source).withRecommended());
     if (engine === "postgres")

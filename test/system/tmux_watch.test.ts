@@ -7,10 +7,11 @@ import { SOURCES } from "../fixtures/tmux/desk.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
 import { BINARY } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(180_000);
 
-describe.each(["sqlite", "postgres"])("on %s", (engine) => {
+describe.each(sample(1, ["sqlite", "postgres"]))("on %s", (engine) => {
   async function deskOn(stack: AsyncDisposableStack): Promise<WatchedDesk> {
     const desk = stack.use(new WatchedDesk());
     if (engine === "postgres")

@@ -3,6 +3,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
 import { until } from "../support/workstation.ts";
+import { sample } from "../support/long.ts";
 
 setDefaultTimeout(180_000);
 
@@ -76,7 +77,7 @@ test.each([
   expect([desk.read(to), desk.read("work") + desk.read("boss")]).toEqual([typed, typed]);
 });
 
-describe.each(["sqlite", "postgres"])("a ping in a source on %s", (engine) => {
+describe.each(sample(1, ["postgres", "sqlite"]))("a ping in a source on %s", (engine) => {
   async function deskOn(stack: AsyncDisposableStack): Promise<WatchedDesk> {
     const desk = stack.use(new WatchedDesk());
     const path = engine === "sqlite" ? desk.path("~/b.db") : stack.use(await freshSchema()).address;

@@ -5,9 +5,10 @@
 import { expect, test } from "bun:test";
 import { until, Workstation } from "../support/workstation.ts";
 import { ROWS, slowCommits } from "../fixtures/system/slow_commits.ts";
+import { sample } from "../support/long.ts";
 
 // The runner is notified of a commit before it can see it: how long before, only the disk knows.
-test.each([20, 40, 60, 80, 110])(
+test.each(sample(2, [20, 110, 40, 60, 80]))(
   "a runner sees every commit, also where a sync takes %d ms",
   async (syncMs) => {
     using place = new Workstation().settings({

@@ -27,12 +27,13 @@ test.each(["check", "release"])(
   },
 );
 
-test("a release is published only after every suite, test:integrations and test:release", () => {
+test("a release is published only after every suite, test:integrations, test:long and test:release", () => {
   const { publish, ...others } = jobsOf("release");
   expect(commandsOf(publish)).toEqual(["sh scripts/release/publish.sh"]);
   expect(publish?.needs).toEqual(Object.keys(others));
   expect(others["check"]?.uses).toBe("./.github/workflows/check.yaml");
   expect(commandsOf(others["integrations"]).at(-1)).toBe("npm run test:integrations");
+  expect(commandsOf(others["long"]).at(-1)).toBe("npm run test:long");
   expect(commandsOf(others["build"]).slice(-2)).toEqual([
     "npm run release",
     "npm run test:release",

@@ -44,7 +44,7 @@ test("no helper leaves tests to another suite, because that suite would never ru
 
 test("test:long can run every file that leaves tests to it", () => {
   const files = testFiles("test/**/*.test.ts").filter(hasLongCases);
-  expect(files.filter((file) => groupOf(file) === "separate")).toEqual([]);
+  expect(files.filter((file) => /^test\/(?:release|integrations|agents)\//.test(file))).toEqual([]);
 });
 
 test("no file with rare cases takes `test` from Bun, which both suites would run", () => {

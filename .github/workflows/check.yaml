@@ -25,10 +25,10 @@ jobs:
       matrix:
         suite:
           - test:slow
-          - test:first-use
           - test:upgrade
-          - test:postgres
           - test:system
+          - test:postgres
+          - test:first-use
           - test:web
           - torture:quick
     runs-on: ubuntu-latest

@@ -8,12 +8,16 @@ import { commandsOf, jobsOf } from "../../fixtures/workflows.ts";
 import { scratch } from "../../support/basics.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-const COMPUTING = ["test:slow", "test:upgrade", "torture:quick"];
-const WAITING = ["test:first-use", "test:postgres", "test:system", "test:web"];
-const SUITES = [...COMPUTING, ...WAITING];
-
-const callsOf = (suites: readonly string[]): string[] =>
-  suites.flatMap((name) => [`npm run provision ${name}`, `npm run ${name}`]);
+const SUITES = [
+  "test:slow",
+  "test:upgrade",
+  "test:system",
+  "test:postgres",
+  "test:first-use",
+  "test:web",
+  "torture:quick",
+];
+const PROVISION = `npm run provision ${SUITES.join(" ")}`;
 
 /** Runs CI with an npm that passes three tests in each suite, but runs `script` for these arguments. */
 function ci(args = "none", script = ":"): { code: number; lines: string[]; calls: string[] } {
@@ -35,28 +39,32 @@ function ci(args = "none", script = ":"): { code: number; lines: string[]; calls
   return { code: run.exitCode, lines: linesOf(run.stdout.toString()), calls };
 }
 
-test("CI runs npm test, then installs and runs each suite, and prints their times", () => {
+test("CI runs npm test before it installs anything, then each suite once, and prints their times", () => {
   const { code, lines, calls } = ci();
-  expect([calls[0], calls.length]).toEqual(["npm test", 1 + 2 * SUITES.length]);
-  for (const wanted of [COMPUTING, WAITING].map(callsOf))
-    expect(calls.filter((call) => wanted.includes(call))).toEqual(wanted);
+  const suites = SUITES.map((name) => `npm run ${name}`);
+  expect(calls.slice(0, 2)).toEqual(["npm test", "npm run test:slow"]);
+  expect(calls.toSorted()).toEqual(["npm test", PROVISION, ...suites].toSorted());
   const timed = lines.flatMap((line) => /^ok +(\S+) +\d+ s +3 passed$/.exec(line)?.[1] ?? []);
   expect(timed).toEqual(["test", ...SUITES]);
   expect([code, lines.at(-1)]).toEqual([0, "24 passed, 0 failed"]);
 });
 
-test("the suites that wait run beside those that compute", () => {
-  const untilWebHasBegun = `until grep -qx "npm run test:web" "$TMPDIR/calls"; do sleep 0.01; done`;
-  const { code, calls } = ci("run test:slow", `${untilWebHasBegun}; echo "3 passed, 0 failed"`);
+test("the suites that need packages wait for the installation", () => {
+  const { calls } = ci(PROVISION.slice(4), 'sleep 0.2; echo installed >> "$TMPDIR/calls"');
+  expect(calls.slice(4, 6)).toEqual(["installed", "npm run test:system"]);
+});
+
+test("the suites that mostly wait run side by side", () => {
+  const untilOtherHasBegun = `until grep -q torture "$TMPDIR/calls"; do sleep 0.01; done`;
+  const { code } = ci("run test:postgres", `${untilOtherHasBegun}; echo "3 passed, 0 failed"`);
   expect(code).toBe(0);
-  expect(calls.indexOf("npm run test:web")).toBeLessThan(calls.indexOf("npm run test:upgrade"));
 });
 
 test.each([
   ["test", 'echo "2 passed, 1 failed"; echo "npm error"; exit 1', 1, "23 passed, 1 failed"],
   ["run torture:quick", 'echo "1 passed, 2 failed"; exit 1', 1, "22 passed, 2 failed"],
   ["run test:slow", "exit 7", 7, "21 passed, 1 failed"],
-  ["run provision test:system", "exit 100", 100, "21 passed, 1 failed"],
+  ["run test:system", "exit 100", 100, "21 passed, 1 failed"],
   ["run test:postgres", 'echo "3 passed, 0 failed"; exit 9', 9, "24 passed, 1 failed"],
   ["run test:postgres", 'echo "2 passed, 1 failed"', 1, "23 passed, 1 failed"],
   ["run test:upgrade", 'echo "0 passed, 0 failed"', 1, "21 passed, 1 failed"],
@@ -64,7 +72,7 @@ test.each([
 ])("CI goes on, and fails, if npm %s does: %s", (args, script, exitCode, lastLine) => {
   const { code, lines, calls } = ci(args, script);
   expect([code, lines.at(-1)]).toEqual([exitCode, lastLine]);
-  expect(calls).toContainValues(["npm run torture:quick", "npm run test:web"]);
+  expect(calls).toContainValues(["npm run torture:quick", "npm run test:first-use"]);
   const failed = lines.flatMap((line) => /^FAILED +(\S+)/.exec(line)?.[1] ?? []);
   expect(failed).toEqual(args.split(" ").slice(-1));
 });
@@ -80,7 +88,8 @@ test("the summary names the tests that failed, because a log may show only its e
 test("GitHub runs the commands of CI, with root, Debian 12 and the full history", () => {
   const { test: quick, suite } = jobsOf("check");
   const commands = [quick, suite].flatMap(commandsOf).filter((line) => line.startsWith("npm "));
-  expect(commands.toSorted()).toEqual(ci().calls.toSorted());
+  const provisioned = SUITES.flatMap((name) => [`npm run provision ${name}`, `npm run ${name}`]);
+  expect(commands).toEqual(["npm test", ...provisioned]);
   expect(suite?.container?.image).toEndWith("bookworm");
   expect(suite?.container?.options).toContain("--privileged");
   expect(suite?.steps?.[0]?.with).toEqual({ "fetch-depth": 0 });

@@ -13,24 +13,24 @@ ensureRequirements("test:system");
 const files = testFiles("test/system/**/*.test.ts");
 const tmux = testFiles("test/system/tmux*.test.ts");
 const receivers = ["test/system/receivers.test.ts"];
-const hostile = testFiles("test/system/hostile/*.test.ts");
-const others = files.filter((file) => ![...tmux, ...receivers, ...hostile].includes(file));
+const limited = [...testFiles("test/system/hostile/*.test.ts"), "test/system/heavy.test.ts"];
+const others = files.filter((file) => ![...tmux, ...receivers, ...limited].includes(file));
 
 // The tests of tmux and of receivers mostly wait, so the others run beside them.
 const results = await Promise.all([
   runTests("system-tmux", tmux, ["--parallel=3", "--no-isolate"]),
-  runTests("system-receivers", receivers).then(async (result) => [result, ...(await runHostile())]),
-  runTests("system", others),
+  runTests("system-receivers", receivers).then(async (result) => [result, ...(await runLimited())]),
+  runTests("system", others, ["--parallel=2", "--no-isolate"]),
 ]);
 conclude(results.flat());
 
 /**
- * On Linux, a child's peak memory starts at that of its parent. The hostile tests limit it, so each
+ * On Linux, a child's peak memory starts at that of its parent. These tests limit it, so each
  * of their files gets a test process that no other file has grown.
  */
-async function runHostile(): Promise<Result[]> {
+async function runLimited(): Promise<Result[]> {
   const results: Result[] = [];
-  for (const file of hostile)
+  for (const file of limited)
     results.push(await runTests(`system-${basename(file, ".test.ts")}`, [file]));
   return results;
 }

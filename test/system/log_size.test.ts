@@ -10,12 +10,13 @@ import { rmSync, statSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
 import { BINARY } from "../support/home.ts";
 import { type Background, until, Workstation } from "../support/workstation.ts";
+import { orLong } from "../support/long.ts";
 
 setDefaultTimeout(150_000);
 
 const MIB = 1_048_576;
 const LIMIT_MIB = 4;
-const READERS = 4;
+const READERS = orLong(2, 4);
 /** Each reader stays until the log has grown by twice the limit. */
 const GROWN_MIB = 2 * LIMIT_MIB;
 

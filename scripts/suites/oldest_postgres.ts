@@ -9,7 +9,7 @@ export const OLDEST_POSTGRES: Env = { TEST_POSTGRES_BIN: BIN, TEST_POSTGRES_URL:
 
 /** Returns a step with the store's files of this group. It leaves out the halves for SQLite. */
 export function onOldestPostgres(group: Group): Step {
-  const files = testFiles("test/{store/contract,postgres}/**/*.test.ts");
+  const files = ["test/store/contract/*.test.ts", "test/postgres/*.test.ts"].flatMap(testFiles);
   return {
     name: "oldest-postgres",
     args: ["--parallel=2", "--no-isolate", "--timeout=120000", "--test-name-pattern=^(?!SQLite)"],

@@ -45,6 +45,9 @@ export function runLongStep(step: Step, env: Env = {}): Promise<Result> {
 
 /** Runs a step and prints a line about it. A failed step also shows its output. */
 export async function runStep({ name, args, tests }: Step, options: StepOptions): Promise<Result> {
+  // Without files, Bun would run every test of the repository.
+  if (tests?.length === 0) throw new Error(`the step ${name} has no test files`);
+
   const started = performance.now();
   const output = join(options.logs, `${name}.txt`);
   const reportFile = join(options.logs, `${name}.xml`);

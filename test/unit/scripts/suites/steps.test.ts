@@ -30,7 +30,7 @@ async function runSuite(step, options) {
     import { conclude, runStep } from "./scripts/suites/steps.ts";
     conclude([await runStep(${JSON.stringify(step)}, ${JSON.stringify(options)})]);`;
   const env = { ...process.env, STRAY: "of the caller" };
-  const suite = Bun.spawn([process.execPath, "-e", script], { cwd: ROOT, env });
+  const suite = Bun.spawn([process.execPath, "-e", script], { cwd: ROOT, env, stderr: "ignore" });
   return { lines: (await suite.stdout.text()).trimEnd().split("\n"), code: await suite.exited };
 }
 
@@ -56,6 +56,13 @@ test("a step that times out is one failure, which says so", async () => {
     "0 passed, 1 failed",
     1,
   ]);
+});
+
+test("a step without test files fails instead of running every test", async () => {
+  using logs = scratch();
+  const options = { logs: logs.path, env: {}, timeoutMs: 1 };
+  const { lines, code } = await runSuite({ name: "empty", args: [], tests: [] }, options);
+  expect([lines, code]).toEqual([[""], 1]);
 });
 
 test("the closing list says how a worker has died", async () => {

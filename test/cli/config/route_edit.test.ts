@@ -9,6 +9,7 @@ import { initSettings } from "../../compatibility/init_settings.ts";
 import { sampleOf } from "../../recipes/services.ts";
 import { rareTest, test } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
+import { orLong } from "../../support/long.ts";
 
 const OWN = { notify_template: ["true"] };
 const ALL_EVENTS = ["dead_letter", "expired", "runner_error"];
@@ -54,10 +55,10 @@ const LAYOUTS: Record<string, (text: string) => string> = {
 };
 
 const FILES = [...initSettings(), { name: "today's init", text: skeleton() }];
-/** Every file gets the first four layouts, and the newest one gets them all. */
+/** The newest file gets every layout. The others get the first, and in `test:long` the first four. */
 const CASES = FILES.flatMap((file, at) =>
   Object.keys(LAYOUTS)
-    .slice(0, at === 0 ? undefined : 4)
+    .slice(0, at === 0 ? undefined : orLong(1, 4))
     .map((layout) => ({ ...file, layout })),
 );
 

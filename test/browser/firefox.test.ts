@@ -7,6 +7,7 @@ import { browserOfFile, scene, seqsIn } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { DEAD, openView, RETRY, VIEWS } from "./views.ts";
+import { everyOther } from "../support/long.ts";
 
 const browser = await browserOfFile(firefox);
 
@@ -14,7 +15,7 @@ test("Firefox shows the views of a busy outbox without a flaw", async () => {
   using home = await homeIn("busy", 1);
   await using served = await serve(home);
   const found: string[] = [];
-  for (const view of VIEWS.busy) {
+  for (const view of everyOther(VIEWS.busy)) {
     await using tab = await openView(browser, { home, served }, view);
     found.push(...(await flaws(tab)).map((flaw) => `${view.name}: ${flaw}`));
   }

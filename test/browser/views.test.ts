@@ -8,6 +8,7 @@ import { browserOfFile, scene } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { openView, VIEWS } from "./views.ts";
+import { everyOther } from "../support/long.ts";
 
 const browser = await browserOfFile();
 
@@ -17,7 +18,7 @@ test.each([...STATES])(
     using home = await homeIn(state, 1);
     await using served = await serve(home);
     const found: string[] = [];
-    for (const view of VIEWS[state]) {
+    for (const view of everyOther(VIEWS[state])) {
       await using tab = await openView(browser, { home, served }, view);
       const all = [...(await flaws(tab)), ...(await barriers(tab))];
       found.push(...all.map((flaw) => `${view.name}: ${flaw}`));

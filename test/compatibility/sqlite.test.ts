@@ -87,7 +87,7 @@ describe.each([...RELEASES])("release %s", (release) => {
 
   // Every release's file is opened by a command and by the library. The oldest one needs every
   // migration, and the newest one has every name, so these two meet all commands and calls.
-  const few = [RELEASES[0], PREVIOUS].includes(release) ? Infinity : 3;
+  const few = [RELEASES[0], PREVIOUS].includes(release) ? Infinity : 2;
   const commands = Object.entries(recording.outputs).filter(([line]) => isKeptCommand(line));
 
   test.each(sample(few, commands))(

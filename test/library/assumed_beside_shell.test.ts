@@ -1,13 +1,15 @@
 /** An assumed reservation covers the program's own messages, and leaves the shell's to the runner. */
 import { describe, expect, setDefaultTimeout } from "bun:test";
 import { application, ENGINES } from "../fixtures/library.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 setDefaultTimeout(60_000);
 
 const DEFAULT_ROUTE = `dispatch: { notify_template: ["true"] }`;
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   /** A program without `kinds` has enqueued an alert, as message 1. */
   async function shared(settings = DEFAULT_ROUTE) {
     const app = await application(engine);
@@ -50,7 +52,7 @@ describe.each(ENGINES)("%s", (engine) => {
     ]);
   });
 
-  rareTest("--now and --dry-run follow the same rule", async () => {
+  test("--now and --dry-run follow the same rule", async () => {
     await using app = await shared();
     await app.line("enqueue --kind alert --to me --text x");
     const { stdout, stderr } = await app.line("run --once --dry-run");
@@ -64,7 +66,7 @@ describe.each(ENGINES)("%s", (engine) => {
     ]);
   });
 
-  rareTest("ls and status name the missing worker only for the program's message", async () => {
+  test("ls and status name the missing worker only for the program's message", async () => {
     await using app = await shared();
     await app.line("enqueue --kind alert --to me --text x");
     const causes = (await app.line("ls --oldest")).stdout.trim().split("\n").slice(-2);
@@ -78,7 +80,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(stdout).toMatch(/1 message is waiting: no runner/);
   });
 
-  rareTest("an attempt of the shell's --now does not hide the missing worker", async () => {
+  test("an attempt of the shell's --now does not hide the missing worker", async () => {
     await using app = await shared();
     await app.line("enqueue --kind alert --to me --text x --now");
     expect(await app.line("status")).toMatchObject({
@@ -87,7 +89,7 @@ describe.each(ENGINES)("%s", (engine) => {
     });
   });
 
-  rareTest("a missing route is a fault only for the shell's message", async () => {
+  test("a missing route is a fault only for the shell's message", async () => {
     await using app = await shared(`dispatch: { routes: { k: { notify_template: ["true"] } } }`);
     for (const flags of ["", " --dry-run"])
       expect(await app.line(`run --once${flags}`)).toMatchObject({ code: 0 });
@@ -100,7 +102,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(stdout).toMatch(/1 message is waiting: no command is configured/);
   });
 
-  rareTest("only the shell's message has a fallback", async () => {
+  test("only the shell's message has a fallback", async () => {
     await using app = await shared(`dispatch:
   notify_template: ["false"]
   max_attempts: 1
@@ -117,7 +119,7 @@ describe.each(ENGINES)("%s", (engine) => {
     ]);
   });
 
-  rareTest("only the shell's message raises an alert when it expires untried", async () => {
+  test("only the shell's message raises an alert when it expires untried", async () => {
     await using app = await shared(`${DEFAULT_ROUTE}\nalerts: { to: ops, on: [expired] }`);
     await app.client.enqueue(app.db, "alert", {}, { expires_at: 1.5e9 });
     await app.line("run --once");

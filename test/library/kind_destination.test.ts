@@ -1,10 +1,13 @@
 /** The `deliver_to` of a kind. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 const KINDS = { receipt: { deliver_to: "mailer" }, digest: { deliver_to: "mailer" }, other: {} };
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test("it is the default of enqueue and enqueueMany", async () => {
     await using app = await application(engine);
     const outbox = app.outbox(KINDS);

@@ -1,7 +1,8 @@
 /** Workers and runners with different retention on one database. */
-import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn } from "bun:test";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { Permanent } from "../../src/index.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -51,6 +52,8 @@ async function shop(engine) {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test.each([
     ["worker", "worker"],
     ["worker", "runner"],

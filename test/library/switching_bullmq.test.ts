@@ -1,9 +1,10 @@
 /** What docs/reference/switching.md says about outbox in its rows for BullMQ. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { type Kinds, type Message, OutboxClient, Permanent, Snooze } from "../../src/index.ts";
 import { ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 const QUIET = { on_event: ignore };
 const WHILE_UNFINISHED = { dedup_key: "k:7", on_duplicate: "keep_while_unfinished" } as const;
@@ -12,6 +13,8 @@ const fail = () => Promise.reject(new Error("no"));
 const reject = () => Promise.reject(new Permanent("no"));
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   async function open(kinds?: Kinds) {
     const app = await application(engine);
     const outbox = new OutboxClient(app.db, { kinds, schema: app.schema });

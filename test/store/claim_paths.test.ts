@@ -1,8 +1,9 @@
 /** The contract tests of claims pass in each claim path. */
 import { expect, test } from "bun:test";
 import { runInEachPath } from "./planted/run.ts";
+import { sample } from "../support/long.ts";
 
-test.each(["claim.test.ts", "ordering.test.ts", "priorities.test.ts", "probes.test.ts"])(
+test.each(sample(2, ["claim.test.ts", "ordering.test.ts", "priorities.test.ts", "probes.test.ts"]))(
   "%s passes in every claim path",
   async (file) => {
     const results = await runInEachPath(file);

@@ -1,12 +1,14 @@
 /** A confirmed change applies to the messages that its preview has counted, and to no others. */
 import { describe, expect } from "bun:test";
 import { ENGINES, homeOn, later } from "../support/engine_home.ts";
-import { rareTest, test } from "../support/matrix.ts";
 import { Serving } from "./serving.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 const THREE = [{}, {}, {}];
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   const cancelsAfterAttempt = async (filter: string): Promise<void> => {
     await using place = await homeOn(engine);
     const { home } = place;
@@ -20,12 +22,12 @@ describe.each([...ENGINES])("%s", (engine) => {
   };
   test("a cancel reaches messages that were attempted meanwhile, and no later one", () =>
     cancelsAfterAttempt("status=pending"));
-  rareTest.each(["reason=enqueued", "due-before=1s", "id=1&id=2&id=3"])(
+  test.each(["reason=enqueued", "due-before=1s", "id=1&id=2&id=3"])(
     "so does a cancel with %s",
     cancelsAfterAttempt,
   );
 
-  rareTest.each([
+  test.each([
     ["status=pending", /^1 message was not cancelled: .*now delivered/],
     ["id=1&id=2&id=3", /^Cannot cancel 1: its status is delivered/],
   ])("a cancel with %s says which messages it left, and why", async (filter, why) => {
@@ -46,7 +48,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(says).toContainEqual(expect.stringMatching(/^1 message was not .*deleted or moved/));
   });
 
-  rareTest.each(["failing", "id=1&id=2"])(
+  test.each(["failing", "id=1&id=2"])(
     "a retry with %s leaves a message that was cancelled meanwhile, or began to match",
     async (filter) => {
       await using place = await homeOn(engine);
@@ -63,7 +65,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     },
   );
 
-  rareTest("a purge of dead letters leaves one that was retried meanwhile", async () => {
+  test("a purge of dead letters leaves one that was retried meanwhile", async () => {
     await using place = await homeOn(engine);
     const { home } = place;
     await home.enqueue({ max_attempts: 1 }, { max_attempts: 1 });
@@ -75,7 +77,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await home.listField("seq")).toEqual([1]);
   });
 
-  rareTest("an erasure reports a late message in a source that had none", async () => {
+  test("an erasure reports a late message in a source that had none", async () => {
     await using place = await homeOn(engine, { sources: { shop: "~/shop.db" } });
     const { home } = place;
     await home.runLine("enqueue --text a --tenant-id acme");
@@ -90,7 +92,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     ]);
   });
 
-  rareTest("a purge of finished messages reports one that has finished since", async () => {
+  test("a purge of finished messages reports one that has finished since", async () => {
     await using place = await homeOn(engine);
     const { home } = place;
     await home.runLine("enqueue --text a --now");
@@ -107,7 +109,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     });
   });
 
-  rareTest("a hold's dialog says that it removes the end of the earlier hold", async () => {
+  test("a hold's dialog says that it removes the end of the earlier hold", async () => {
     await using place = await homeOn(engine);
     await place.home.runLine("enqueue --text a");
     await place.home.runLine("hold --to me --for 1h");
@@ -116,7 +118,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(notes).toEqual([expect.stringMatching(/^This removes the end of the hold .* until /)]);
   });
 
-  rareTest("an erasure leaves a message that arrived after its preview, and says so", async () => {
+  test("an erasure leaves a message that arrived after its preview, and says so", async () => {
     await using place = await homeOn(engine);
     const { home } = place;
     await home.enqueue({ tenant_id: "acme" }, { tenant_id: "acme", ...later() });
@@ -134,7 +136,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await home.listField("seq")).toEqual([3]);
   });
 
-  rareTest("a change of several batches in two sources keeps to what it counted", async () => {
+  test("a change of several batches in two sources keeps to what it counted", async () => {
     await using other = await homeOn(engine);
     await other.home.enqueue(...THREE);
     const { database = other.home.database } = await Bun.file(other.home.settingsFile).json();

@@ -7,7 +7,7 @@ import { clockAt } from "../support/clocks.ts";
 import { inProcess } from "../support/in_process.ts";
 import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
-import { fewOnPostgres, sample } from "../support/long.ts";
+import { onceOnPostgres, sample } from "../support/long.ts";
 
 /** A bucket of every range begins here. The tests count in minutes from this time. */
 const START = Math.ceil(T0 / 7_200) * 7_200;
@@ -61,8 +61,8 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     };
   }
 
-  const few = engine === "SQLite" ? Infinity : 1;
-  const scenario = fewOnPostgres(engine);
+  const few = engine === "SQLite" ? 2 : 1;
+  const scenario = onceOnPostgres(engine);
 
   test.each(sample(few, [15, 1, 5, 60]))("a run every %d minutes leaves no gap", async (every) => {
     await using host = await machine();

@@ -1,11 +1,12 @@
 /** "End hold" and "Reset circuit breaker" each do only what they say, unlike `outbox resume`. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { fixesOn, stepsOfFixes } from "../../src/web/page/steps.ts";
 import { queryOf } from "../../src/web/page/url.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 const END = "End hold";
 const RESET = "Reset circuit breaker";
@@ -20,6 +21,8 @@ async function buttonsOf(host: Workstation): Promise<Record<string, string>> {
 }
 
 describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   async function blocked() {
     await using opened = new AsyncDisposableStack();
     const host = opened.use(new Workstation());

@@ -10,6 +10,7 @@ import { freshSchema } from "../fixtures/postgres/database.ts";
 import { BINARY } from "../support/home.ts";
 import { only } from "../support/world.ts";
 import { Looking, STOPPED } from "./looking.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 describe("Resume", () => {
   test.each([
@@ -116,6 +117,8 @@ test.each(["SQLite", "PostgreSQL"])("a search in %s offers other matches", async
 });
 
 describe.each(["SQLite", "PostgreSQL"])("a pasted command on %s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   async function databaseIn(host: Workstation, opened: AsyncDisposableStack): Promise<string> {
     const file = host.file("it's $(my) own.db");
     return engine === "SQLite" ? file : opened.use(await freshSchema()).address;

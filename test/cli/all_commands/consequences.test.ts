@@ -4,6 +4,7 @@ import { createServer, type AddressInfo, type Socket } from "node:net";
 import { Permanent } from "../../../src/index.ts";
 import { application, ENGINES } from "../../fixtures/library.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 const LATEST = { dedup_key: "state", on_duplicate: "replace" } as const;
 const QUIET = { on_event() {} };
@@ -13,6 +14,8 @@ function reject(): never {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test("retry says that a dead letter was superseded, and status does not suggest it", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

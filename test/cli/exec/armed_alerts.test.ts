@@ -1,14 +1,16 @@
 /** Until it is due, the overdue alert belongs to its job. */
 import { describe, expect, setDefaultTimeout } from "bun:test";
-import { rareTest, test } from "../../support/matrix.ts";
 import { Serving } from "../../web/serving.ts";
 import { DAY, HOUR, monitored } from "./monitored.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
 const KEY = "exec:0123456789abcdef:overdue";
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   async function armedJob() {
     const job = await monitored(engine, { overdueS: 25 * HOUR });
     await job.succeeds();
@@ -28,7 +30,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.received()).toBe("is overdue");
   });
 
-  rareTest.each([
+  test.each([
     "cancel --scheduled --force",
     "cancel --search overdue",
     "retry --scheduled",
@@ -43,40 +45,37 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.home.runLine("ls --json")).toBe(before);
   });
 
-  rareTest(
-    "a retry or export by filter sends no alert that was cancelled or replaced",
-    async () => {
-      await using job = await armedJob();
-      await job.pass(DAY);
-      await job.succeeds();
-      await job.home.runLine("cancel 2");
+  test("a retry or export by filter sends no alert that was cancelled or replaced", async () => {
+    await using job = await armedJob();
+    await job.pass(DAY);
+    await job.succeeds();
+    await job.home.runLine("cancel 2");
 
-      const line = "retry --status cancelled --status replaced --force";
-      expect(await job.json(line)).toMatchObject({ changed: 0, skipped: 2 });
-      expect(await job.received()).toBe("");
-      expect(await job.home.runLine("ls --export --status cancelled --status replaced")).toBe(
-        "outbox: skipped 2 superseded messages; to export one, give its ID",
-      );
-      expect(await job.home.runLine("ls --export 2")).toContain("is overdue");
-      expect(await job.json("retry 2")).toMatchObject({ changed: 1 });
-      expect(await job.json("purge --all")).toEqual(expect.not.objectContaining({ skipped: 1 }));
-    },
-  );
+    const line = "retry --status cancelled --status replaced --force";
+    expect(await job.json(line)).toMatchObject({ changed: 0, skipped: 2 });
+    expect(await job.received()).toBe("");
+    expect(await job.home.runLine("ls --export --status cancelled --status replaced")).toBe(
+      "outbox: skipped 2 superseded messages; to export one, give its ID",
+    );
+    expect(await job.home.runLine("ls --export 2")).toContain("is overdue");
+    expect(await job.json("retry 2")).toMatchObject({ changed: 1 });
+    expect(await job.json("purge --all")).toEqual(expect.not.objectContaining({ skipped: 1 }));
+  });
 
-  rareTest.each(["cancel 1", "purge 1", "jobs forget job"])("%s reaches it", async (line) => {
+  test.each(["cancel 1", "purge 1", "jobs forget job"])("%s reaches it", async (line) => {
     await using job = await armedJob();
     await job.home.runLine(line);
     expect(await job.armed()).toEqual([]);
   });
 
-  rareTest("once it is due, it is an ordinary message", async () => {
+  test("once it is due, it is an ordinary message", async () => {
     await using job = await armedJob();
     await job.pass(2 * DAY);
     expect(await job.home.runLine("ls")).not.toContain("armed");
     expect(await job.json("cancel --all")).toEqual({ changed: 1, refused: 0 });
   });
 
-  rareTest("an erasure deletes it, and a key that only resembles its key is ordinary", async () => {
+  test("an erasure deletes it, and a key that only resembles its key is ordinary", async () => {
     await using job = await monitored(engine);
     const enqueue = (key: string, tenant: string) =>
       job.home.runLine(
@@ -106,7 +105,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.home.runLine("ls")).toMatch(/delivered .* job is overdue on /);
   });
 
-  rareTest("the dashboard's previews and changes follow the same rule", async () => {
+  test("the dashboard's previews and changes follow the same rule", async () => {
     await using job = await armedJob();
     await job.succeeds(0, { overdueS: 2 * DAY });
     await job.home.runLine("enqueue --kind note --to me");

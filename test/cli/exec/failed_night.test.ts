@@ -1,8 +1,8 @@
 /** What the overdue alert says after a failed run, and the guide's recipe for weekdays. */
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { readFileSync, rmSync } from "node:fs";
-import { rareTest, test } from "../../support/matrix.ts";
 import { DAY, HOUR, monitored } from "./monitored.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 type Job = Awaited<ReturnType<typeof monitored>>;
 
@@ -21,6 +21,8 @@ async function alertCount(job: Job): Promise<number> {
 }
 
 describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test("the alert names the first failure, keeps its time, and is replaced twice", async () => {
     await using job = await monitored(engine, { overdueS: 10 * DAY });
     await job.succeeds();
@@ -43,7 +45,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect([await alertCount(job), job.warnings]).toEqual([3, []]);
   });
 
-  rareTest("a failure that is not reported is named too, until the next success", async () => {
+  test("a failure that is not reported is named too, until the next success", async () => {
     await using job = await monitored(engine, { overdueS: 10 * DAY, graceS: HOUR });
     await job.exits(137, { signal: "SIGKILL" })();
     expect(await armedAlert(job)).toMatchObject({
@@ -55,7 +57,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect((await armedAlert(job)).text).toContain(NO_FAILURE);
   });
 
-  rareTest("an alert that is due or sent is not repeated for a failure", async () => {
+  test("an alert that is due or sent is not repeated for a failure", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.succeeds();
     await job.fire();
@@ -65,7 +67,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await alertCount(job)).toBe(1);
   });
 
-  rareTest("a run that is cut short changes nothing", async () => {
+  test("a run that is cut short changes nothing", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     const cutShort = job.exits(141, { isReaderGone: true, hasTerminal: true });
     for (const run of [job.succeeds, cutShort, job.fails, cutShort]) await run(60);
@@ -73,7 +75,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await alertCount(job)).toBe(2);
   });
 
-  rareTest("the alert keeps the duration that gave it its time", async () => {
+  test("the alert keeps the duration that gave it its time", async () => {
     await using job = await monitored(engine);
     await job.succeeds(0, { overdueS: 10 * HOUR });
     await job.fails(HOUR, { overdueS: 20 * HOUR });
@@ -82,7 +84,9 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
 });
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
-  rareTest.each([0, HOUR])("with a grace of %d, later outages cost two as well", async (graceS) => {
+  const test = onceOnPostgres(engine);
+
+  test.each([0, HOUR])("with a grace of %d, later outages cost two as well", async (graceS) => {
     await using job = await monitored(engine, { overdueS: 10 * DAY, graceS });
     await job.succeeds();
     for (const outages of [1, 2, 3]) {
@@ -92,7 +96,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     }
   });
 
-  rareTest("the alert of a failure within the grace waits for a recovery too", async () => {
+  test("the alert of a failure within the grace waits for a recovery too", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.fails();
     await job.received();
@@ -107,7 +111,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.received()).toBe("failed,recovered,is overdue");
   });
 
-  rareTest("the alert remembers its failure without the file, and can be forgotten", async () => {
+  test("the alert remembers its failure without the file, and can be forgotten", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.succeeds();
     await job.exits(23)(HOUR);
@@ -121,7 +125,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 });
 
-rareTest("runs that miss the database leave no wrong failure in the alert", async () => {
+test("runs that miss the database leave no wrong failure in the alert", async () => {
   await using job = await monitored("SQLite", { overdueS: DAY });
   const exits = (code: number, flags = "") =>
     job.home.sh(`outbox exec --name job --overdue 1d ${flags} -- sh -c 'exit ${code}'`);
@@ -165,7 +169,7 @@ describe("the guide's recipe for weekdays", () => {
     return null;
   }
 
-  rareTest.each([
+  test.each([
     [[], [], null],
     [[2, 3], [], 2],
     [[9], [], 9],

@@ -1,8 +1,8 @@
 /** A report that its receiver refuses with 400 does not block the job's later messages. */
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { customers } from "../../fixtures/customers.ts";
-import { rareTest, test } from "../../support/matrix.ts";
 import { DAY, monitored } from "./monitored.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 /** A job whose receiver answers `status` to the reports with this title, and accepts the others. */
 async function refusing(engine: string, title: string, status = 400, flags = {}) {
@@ -32,6 +32,8 @@ async function refusing(engine: string, title: string, status = 400, flags = {})
 const REPLACED = ["dispatch.delivered.transport_ok", "dispatch.expired.replaced"];
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test("the next report replaces a refused one at once", async () => {
     await using job = await refusing(engine, "failed");
     await job.fails();
@@ -50,7 +52,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.reasons()).toEqual(REPLACED);
   });
 
-  rareTest("--always replaces a refused report too", async () => {
+  test("--always replaces a refused report too", async () => {
     await using job = await refusing(engine, "succeeded", 400, { reportsAlways: true });
     await job.succeeds();
     await job.arrived();
@@ -58,7 +60,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.arrived()).toEqual(["job failed"]);
   });
 
-  rareTest("a report that got another status keeps its place", async () => {
+  test("a report that got another status keeps its place", async () => {
     await using job = await refusing(engine, "failed", 500);
     await job.fails();
     await job.arrived();
@@ -68,7 +70,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.reasons()).not.toContain("dispatch.expired.replaced");
   });
 
-  rareTest("the overdue alert replaces a refused recovery, but only once it is due", async () => {
+  test("the overdue alert replaces a refused recovery, but only once it is due", async () => {
     await using job = await refusing(engine, "recovered", 400, { overdueS: DAY });
     await job.fails();
     await job.succeeds();
@@ -79,7 +81,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.arrived()).toEqual(["job failed", "job is overdue"]);
   });
 
-  rareTest("other messages of one ordering key are not replaced", async () => {
+  test("other messages of one ordering key are not replaced", async () => {
     await using job = await refusing(engine, "failed");
     for (const title of ["job failed", "second"])
       await job.home.runInProcess([
@@ -94,14 +96,11 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 });
 
-rareTest(
-  "for a role that may only enqueue, the runner replaces it at its next attempt",
-  async () => {
-    await using job = await refusing("the enqueue role", "failed");
-    await job.fails();
-    await job.arrived();
-    await job.succeeds();
-    await job.home.runLine("retry 1");
-    expect(await job.arrived()).toEqual(["job recovered"]);
-  },
-);
+test("for a role that may only enqueue, the runner replaces it at its next attempt", async () => {
+  await using job = await refusing("the enqueue role", "failed");
+  await job.fails();
+  await job.arrived();
+  await job.succeeds();
+  await job.home.runLine("retry 1");
+  expect(await job.arrived()).toEqual(["job recovered"]);
+});

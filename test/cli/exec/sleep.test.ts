@@ -1,12 +1,12 @@
 /** The overdue alert of a job on a machine that sleeps, or is switched off. */
-import { describe, expect, setDefaultTimeout, spyOn } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { JobRequests } from "../../../src/jobs/requests.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { rareTest, test } from "../../support/matrix.ts";
 import { until } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(120_000);
 
@@ -32,6 +32,8 @@ async function minutesLeft({ home }: Job): Promise<number> {
 }
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test("after a night, an hourly job sends neither an alert nor a recovery", async () => {
     await using job = await monitored(engine, { overdueS: 2 * HOUR });
     await job.succeeds();
@@ -53,7 +55,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.received()).toBe("is overdue,recovered");
   });
 
-  rareTest.each([
+  test.each([
     ["70 minutes from the start", 2 * HOUR, NIGHT, 70],
     ["also if it would be due soon", 2 * HOUR, 2 * HOUR, 70],
     ["by its own period if that is shorter", 20 * MINUTE, NIGHT, 20],
@@ -65,13 +67,13 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await minutesLeft(job)).toBeWithin(expected - 1, expected + 1);
   });
 
-  rareTest("a gap that leaves an alert alone does not use up its postponement", async () => {
+  test("a gap that leaves an alert alone does not use up its postponement", async () => {
     await using job = await monitored(engine, { overdueS: 25 * HOUR });
     await job.succeeds();
     expect(await cron(job, 0, NIGHT, DAY)).toBe("");
   });
 
-  rareTest("a nap before the alert's time does not use up its postponement either", async () => {
+  test("a nap before the alert's time does not use up its postponement either", async () => {
     await using job = await monitored(engine, { overdueS: 70 * MINUTE });
     await job.succeeds();
     await cron(job, 0, 20 * MINUTE);
@@ -80,36 +82,33 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await cron(job, 2 * NIGHT)).toBe("is overdue");
   });
 
-  rareTest.each(["before", "after"])(
-    "--grace covers a failure %s the runner's start",
-    async (when) => {
-      await using job = await monitored(engine, { overdueS: 2 * HOUR, graceS: 3 * HOUR });
-      await job.succeeds();
-      await cron(job, 0);
-      await job.pass(NIGHT);
+  test.each(["before", "after"])("--grace covers a failure %s the runner's start", async (when) => {
+    await using job = await monitored(engine, { overdueS: 2 * HOUR, graceS: 3 * HOUR });
+    await job.succeeds();
+    await cron(job, 0);
+    await job.pass(NIGHT);
 
-      if (when === "after") await cron(job, 0);
-      await job.fails();
-      await cron(job, 0, HOUR);
-      await job.succeeds();
-      expect(await job.received()).toBe("");
-    },
-  );
+    if (when === "after") await cron(job, 0);
+    await job.fails();
+    await cron(job, 0, HOUR);
+    await job.succeeds();
+    expect(await job.received()).toBe("");
+  });
 
-  rareTest("runs of cron at their usual interval are no gap", async () => {
+  test("runs of cron at their usual interval are no gap", async () => {
     await using job = await monitored(engine, { overdueS: 5 * HOUR });
     await job.succeeds();
     expect(await cron(job, 0, HOUR, HOUR, HOUR, HOUR, HOUR)).toBe("");
     expect(await cron(job, HOUR)).toBe("is overdue");
   });
 
-  rareTest("the first runner of a database sends an alert that is due", async () => {
+  test("the first runner of a database sends an alert that is due", async () => {
     await using job = await monitored(engine, { overdueS: HOUR });
     await job.succeeds();
     expect(await cron(job, NIGHT)).toBe("is overdue");
   });
 
-  rareTest("a dry run leaves out the alert that a run would postpone", async () => {
+  test("a dry run leaves out the alert that a run would postpone", async () => {
     await using job = await monitored(engine, { overdueS: HOUR });
     await job.succeeds();
     await job.pass(NIGHT);
@@ -121,7 +120,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.home.runLine("run --dry-run")).not.toContain("send attempt 1");
   });
 
-  rareTest("a continuous runner postpones the alert when it wakes, and at its start", async () => {
+  test("a continuous runner postpones the alert when it wakes, and at its start", async () => {
     await using job = await monitored(engine, { overdueS: 2 * HOUR });
     const { home } = job;
     await job.succeeds();
@@ -172,7 +171,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(home.lines("got")).toEqual(["evening", "boot", "night", "wake"]);
   });
 
-  rareTest("a success before the runner's start omits the recovery too", async () => {
+  test("a success before the runner's start omits the recovery too", async () => {
     await using job = await monitored(engine, { overdueS: 2 * HOUR });
     await job.succeeds();
     await job.pass(NIGHT);
@@ -181,7 +180,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.armed()).toHaveLength(1);
   });
 
-  rareTest("an alert that is claimed while a success replaces it gets its recovery", async () => {
+  test("an alert that is claimed while a success replaces it gets its recovery", async () => {
     await using job = await monitored(engine, { overdueS: HOUR });
     await job.succeeds();
     await job.pass(NIGHT);
@@ -197,7 +196,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.armed()).toHaveLength(1);
   });
 
-  rareTest("a reported failure gets its recovery, although the alert was not sent", async () => {
+  test("a reported failure gets its recovery, although the alert was not sent", async () => {
     await using job = await monitored(engine, { overdueS: 2 * HOUR });
     await job.fails();
     await cron(job, 0, NIGHT);
@@ -205,7 +204,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.received()).toBe("failed,recovered");
   });
 
-  rareTest("an alert whose attempt has failed gets its recovery, also after a retry", async () => {
+  test("an alert whose attempt has failed gets its recovery, also after a retry", async () => {
     await using job = await monitored(engine, { overdueS: HOUR });
     await job.succeeds();
     writeFileSync(job.home.file("broken"), "");
@@ -214,7 +213,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.succeeds()).toMatchObject({ event: "recovered" });
   });
 
-  rareTest("an untried alert gets its recovery if its fallback copy was sent", async () => {
+  test("an untried alert gets its recovery if its fallback copy was sent", async () => {
     await using job = await monitored(
       engine,
       { overdueS: HOUR },
@@ -236,7 +235,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 
   // After a recovery, the alert has the ordering key of the reports.
-  rareTest.each(["before", "after"])(
+  test.each(["before", "after"])(
     "a failure %s the runner's start does not wait behind the alert",
     async (when) => {
       await using job = await monitored(engine, { overdueS: 2 * HOUR });
@@ -254,7 +253,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   );
 });
 
-rareTest("a role that may only enqueue cannot see the alert, so it sends a recovery", async () => {
+test("a role that may only enqueue cannot see the alert, so it sends a recovery", async () => {
   await using job = await monitored("the enqueue role", { overdueS: 2 * HOUR });
   await job.succeeds();
   await job.pass(NIGHT);

@@ -4,6 +4,7 @@ import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { ENGINES, Shop } from "../two_sources.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 const BAD_DAY = [
   { kind: "cjk", body: { text: "注文が確定しました。".repeat(20) } },
@@ -17,6 +18,8 @@ const BAD_DAY = [
 ];
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test("kind, text, destination and reason are readable, and no line wraps", async () => {
     await using shop = await Shop.on(engine);
     await shop.add(BAD_DAY);

@@ -1,13 +1,15 @@
 /** A retry by filter and an export send no news that was withdrawn, or that is not due yet. */
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { ENGINES, homeOn, RECORDING } from "../../support/engine_home.ts";
-import { rareTest, test } from "../../support/matrix.ts";
 import { Serving } from "../../web/serving.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 const PRICE = "enqueue --dedup-key price --on-duplicate replace --max-attempts 1 --text";
 
 describe.each([...ENGINES])("%s", (engine) => {
-  rareTest.each([
+  const test = onceOnPostgres(engine);
+
+  test.each([
     ["superseded", "1", `${PRICE} 12`],
     ["cancelled", "9", "cancel 1"],
   ])("the dead copy of a %s message is not retried or exported", async (_, attempts, withdraw) => {
@@ -31,7 +33,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await home.runLine("ls --export 2")).toContain('"10"');
   });
 
-  rareTest("a key that only begins like that of a copy is an ordinary key", async () => {
+  test("a key that only begins like that of a copy is an ordinary key", async () => {
     await using place = await homeOn(engine);
     const { home } = place;
     const enqueue = PRICE.replace("price", "fallback-of:123");
@@ -41,7 +43,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await home.runLine("retry --all")).toContain("1 message was skipped");
   });
 
-  rareTest("a cancelled message is skipped if a newer one has taken its key", async () => {
+  test("a cancelled message is skipped if a newer one has taken its key", async () => {
     await using place = await homeOn(engine);
     const { home } = place;
     for (const line of [`${PRICE} 10`, "cancel 1", `${PRICE} 12`]) await home.runLine(line);
@@ -102,7 +104,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await texts(" 1")).toEqual(["offer"]);
   });
 
-  rareTest("an export skips a message that was replaced while it is running", async () => {
+  test("an export skips a message that was replaced while it is running", async () => {
     const script = `outbox ${PRICE} twelve; outbox ls --export > exported`;
     await using place = await homeOn(engine, {
       dispatch: { notify_template: ["sh", "-c", `test -e exported || { ${script}; }`] },
@@ -115,26 +117,21 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-rareTest(
-  "the manual's repair after a clock that was ahead sends what that clock stranded",
-  async () => {
-    await using place = await homeOn("sqlite");
-    const { home } = place;
-    await home.runLine("enqueue --text failed");
-    await home.runLine("enqueue --text reminder --delay 900d");
-    home.aheadS = 365 * 86_400;
-    await Bun.write(home.file("down"), "");
-    await home.runLine("run --once");
-    await Bun.file(home.file("down")).delete();
-    await home.runLine("enqueue --text stranded");
+test("the manual's repair after a clock that was ahead sends what that clock stranded", async () => {
+  await using place = await homeOn("sqlite");
+  const { home } = place;
+  await home.runLine("enqueue --text failed");
+  await home.runLine("enqueue --text reminder --delay 900d");
+  home.aheadS = 365 * 86_400;
+  await Bun.write(home.file("down"), "");
+  await home.runLine("run --once");
+  await Bun.file(home.file("down")).delete();
+  await home.runLine("enqueue --text stranded");
 
-    home.aheadS = 0;
-    const since = Math.round(Date.now() / 1_000) + 86_400;
-    for (const flags of ["--scheduled", "--status pending"])
-      expect(await home.runLine(`retry ${flags} --since ${since}`)).toStartWith(
-        "1 message retried",
-      );
-    await home.runLine("run --once");
-    expect(await home.listField("status")).toEqual(["delivered", "pending", "delivered"]);
-  },
-);
+  home.aheadS = 0;
+  const since = Math.round(Date.now() / 1_000) + 86_400;
+  for (const flags of ["--scheduled", "--status pending"])
+    expect(await home.runLine(`retry ${flags} --since ${since}`)).toStartWith("1 message retried");
+  await home.runLine("run --once");
+  expect(await home.listField("status")).toEqual(["delivered", "pending", "delivered"]);
+});

@@ -6,7 +6,7 @@ import { many } from "../../fixtures/store/reading.ts";
 import { FAILED, only } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -24,7 +24,7 @@ async function minutes(desk: Desk, count: number): Promise<void> {
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [name, message, fix] of [
     ["dead letter", { max_attempts: 1 }, "retry"],

@@ -131,10 +131,7 @@ export class Desk extends Workstation {
   }
 }
 
-export function scenariosIn(
-  open: () => Promise<World>,
-  declare: (title: string, body: () => Promise<void>) => void = test,
-) {
+export function scenariosIn(open: () => Promise<World>, declare = test) {
   return (name: string, body: (desk: Desk, world: World) => Promise<void>): void => {
     declare(name, async () => {
       await using world = await open();

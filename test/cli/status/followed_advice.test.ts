@@ -10,7 +10,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { only, type World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
 import { CAUSES, refusal, Sender } from "./waiting_causes.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -101,7 +101,7 @@ async function follow(advice: Advice, desk: Desk, sender: Sender): Promise<strin
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
   // The engines differ only in their queries, and `status` makes those of the other places too.
   const cases = CASES.filter(({ place }) => engine === "sqlite" || place === "status");
 

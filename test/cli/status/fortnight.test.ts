@@ -11,7 +11,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { DISPATCH } from "../../support/workstation.ts";
 import { FAILED, type World } from "../../support/world.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -47,7 +47,7 @@ async function serveDigest(world: World): Promise<void> {
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [name, lost, later] of [
     ["key", { ...BEAT, ...DIES }, BEAT],

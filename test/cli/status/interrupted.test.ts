@@ -5,7 +5,7 @@ import { fail } from "../../fixtures/store/trouble.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { Claim, World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -30,7 +30,7 @@ const BLOCKERS: [string, 0 | 1, Partial<Claim>, (desk: Desk, world: World) => un
 ];
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [cause, code, claim, block] of BLOCKERS) {
     const interrupt = async (desk: Desk, world: World): Promise<void> => {

@@ -11,7 +11,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { inProcess, ioIn } from "../../support/in_process.ts";
 import { OK, type World } from "../../support/world.ts";
 import { Desk, scenariosIn } from "./desk.ts";
-import { fewOnPostgres, scaled } from "../../support/long.ts";
+import { onceOnPostgres, scaled } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -113,7 +113,7 @@ async function follow(desk: Desk, world: World, view: keyof typeof VIEWS): Promi
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const view of ["screen", "dashboard"] as const) {
     scenario(`the ${view} keeps a key in order across kinds`, async (desk, world) => {

@@ -13,7 +13,7 @@ import {
   THROTTLED,
 } from "../../fixtures/store/trouble.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
-import { fewOnPostgres, sample } from "../../support/long.ts";
+import { onceOnPostgres, sample } from "../../support/long.ts";
 
 setDefaultTimeout(120_000);
 
@@ -22,7 +22,7 @@ async function entries(desk: Desk): Promise<{ why: string }[]> {
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [what, message, code] of [
     ["failing messages", {}, 0],

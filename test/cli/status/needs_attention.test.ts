@@ -12,7 +12,7 @@ import { T0 } from "../../support/basics.ts";
 import { Looking } from "../../web/looking.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -29,7 +29,7 @@ function ranking(world: World, once: boolean, priorities: Record<string, Priorit
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   scenario("an expired ping needs attention until it is sent again", async (desk, world) => {
     await desk.tick(0);

@@ -6,7 +6,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { FAILED, type World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
 import { attempted, failOften, OPENS, refusal, Sender } from "./waiting_causes.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -36,7 +36,7 @@ async function leftAfterAdvice(desk: Desk, world: World, sender: Sender): Promis
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const pauseS of [5, 3_600])
     scenario(`a pause of ${pauseS}s is named, also after a retry`, async (desk, world) => {

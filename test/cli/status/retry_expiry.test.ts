@@ -7,7 +7,7 @@ import { T0 } from "../../support/basics.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { World } from "../../support/world.ts";
 import { scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -28,7 +28,7 @@ function retriesOn(screen: string): string[] {
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const ageS of [60, 2 * DAY])
     for (const [name, expiries, destinations] of [

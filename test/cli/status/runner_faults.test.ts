@@ -4,14 +4,14 @@ import { mkdirSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { T0 } from "../../support/basics.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
 const SECRET = { http: { url: "${UNSET_URL}" } };
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [name, route, message] of [
     ["a route", SECRET, {}],

@@ -6,7 +6,7 @@ import { customers, fail, holdAll } from "../../fixtures/store/trouble.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { World } from "../../support/world.ts";
 import { scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(120_000);
 
@@ -22,7 +22,7 @@ function addBacklog(world: World, to: string, count: number, dueInS = 0): Promis
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
   const withError = "circuit breaker is open for a\n    HTTP 502\n";
 
   scenario("a sample gives examples, and the number of open breakers", async (desk, world) => {

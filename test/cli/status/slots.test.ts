@@ -9,7 +9,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { until, WAITS, Workstation } from "../../support/workstation.ts";
 import type { Claim, World } from "../../support/world.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(120_000);
 
@@ -23,7 +23,7 @@ async function occupy(world: World, who: "run" | "worker", claim: Partial<Claim>
 }
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [who, messages, running] of [
     ["run", many(10), 4],

@@ -4,7 +4,7 @@ import { ownHolder } from "../../../src/platform/host.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import type { World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
-import { fewOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 const DEAD = { holder: `${ownHolder()}0` };
 const MESSAGE = { dedup_key: "k", user_id: "u", ordering_key: "line" };
@@ -17,7 +17,7 @@ const WITHDRAWALS: [string, string, (desk: Desk, world: World) => Promise<unknow
 ];
 
 forEachEngine((open, engine) => {
-  const scenario = scenariosIn(open, fewOnPostgres(engine));
+  const scenario = scenariosIn(open, onceOnPostgres(engine));
 
   for (const [name, word, withdraw] of WITHDRAWALS)
     scenario(`after ${name}, an interrupted message is called ${word}`, async (desk, world) => {

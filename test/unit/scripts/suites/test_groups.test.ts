@@ -59,7 +59,7 @@ async function titlesWith(env: Record<string, string>): Promise<string> {
   const [matrix, long] = ["matrix", "long"].map((name) => join(ROOT, "test/support", name));
   const file = `
     import { ordinaryIf, rareTest, test, testMatrix } from "${matrix}";
-    import { fewOnPostgres, sample, scaled } from "${long}";
+    import { onceOnPostgres, sample, scaled } from "${long}";
     const says = (title) => [title, () => console.log(title)];
     test(...says("ordinary"));
     rareTest(...says("rare"));
@@ -67,7 +67,7 @@ async function titlesWith(env: Record<string, string>): Promise<string> {
     for (const round of ["yes", "no"]) ordinaryIf(round === "yes")(...says(round));
     for (const row of sample(1, ["a", "b"])) test(...says(row + scaled(20)));
     for (const engine of process.env.ENGINES?.split(",") ?? []) {
-      const scenario = fewOnPostgres(engine);
+      const scenario = onceOnPostgres(engine);
       for (const n of [1, 2]) scenario(...says(engine + n));
     }`;
   await Bun.write(dir.file("a.test.ts"), file);

@@ -454,7 +454,7 @@ describe("the warnings in the manual are true:", () => {
     ).toContain('"delivered":1');
   });
 
-  test("BUN_OPTIONS makes it run other code, BUN_INSPECT opens a debugger, and BUN_BE_BUN stops it", () => {
+  test("BUN_OPTIONS makes it run other code, and BUN_BE_BUN stops it", () => {
     using reader = new Reader();
     reader.write("~/other.ts", 'console.log("other code");\n');
     expect(reader.sh('BUN_OPTIONS="--preload $HOME/other.ts" outbox --version').text).toContain(
@@ -465,12 +465,6 @@ describe("the warnings in the manual are true:", () => {
       expect([code, text]).toEqual([70, expect.stringContaining("BUN_BE_BUN is set")]);
       expect(text).not.toContain("other code");
     }
-    // It waits for whoever connects. Below a package.json, Bun's debugger would exit 70 instead.
-    const debugged = 'BUN_INSPECT="ws+unix://$HOME/debugger?wait=1" outbox --version &';
-    expect(
-      reader.sh(`cd\n${debugged}\nuntil [ -S "$HOME/debugger" ]; do sleep 0.01; done\nkill $!`)
-        .code,
-    ).toBe(0);
     // What lies in the current directory is no such way.
     reader.write("~/bunfig.toml", `preload = ["./other.ts"]\n`);
     expect(reader.sh("cd && outbox --version").text).not.toContain("other code");

@@ -22,3 +22,16 @@ test("its threads start in a directory with a package.json and a tsconfig.json",
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
 });
+
+// Bun's extension for VS Code sets these in its terminals.
+test.each([
+  ["BUN_INSPECT_CONNECT_TO", "unix://SOCKET", ""],
+  ["BUN_INSPECT", "ws+unix://SOCKET", /^warn: BUN_INSPECT is ignored/],
+])("a job runs in a JavaScript project, although %s is set", async (name, url, stderr) => {
+  using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  writeFileSync(place.file("package.json"), "{}");
+  const env = { [name]: url.replace("SOCKET", place.file("editor.sock")) };
+
+  const job = ["exec", "--name", "job", "--", "echo", "it ran"];
+  await place.run(job, { stdout: "it ran\n", stderr }, { env });
+});

@@ -1,6 +1,6 @@
 /**
- * `npm run test:postgres`: storms and failover on several hosts, and the store's quick files, on the
- * oldest supported version of PostgreSQL. `test:long` adds the store's slow files.
+ * `npm run test:postgres`: storms and failover on several hosts, and the store's quick files, on
+ * the oldest supported version of PostgreSQL. `test:long` adds the store's slow files.
  */
 import { OLDEST_POSTGRES, onOldestPostgres } from "./oldest_postgres.ts";
 import { ensureRequirements } from "./requirements.ts";

@@ -28,8 +28,8 @@ export function orLong<Value>(usual: Value, long: Value): Value {
 }
 
 /**
- * Returns a `test` for rules that both engines share, such as the wording of `status`. On PostgreSQL
- * it declares only its first case. `test:long` gets them all.
+ * Returns a `test` for rules that both engines share, such as the wording of `status`. On
+ * PostgreSQL it declares only its first case. `test:long` gets them all.
  */
 export function onceOnPostgres(engine: string): typeof test {
   if (IS_LONG || /^sqlite$/i.test(engine)) return test;

@@ -1,7 +1,7 @@
 /**
  * A runner that delivers for long does not grow, however much its commands say.
- * `scripts/suites/system.ts` runs this. A row takes some 8 ms on two cores. Kept output would exceed
- * the limit 1,500 rows after the warm-up. OUTBOX_TEST_ROWS sets another number of rows.
+ * `scripts/suites/system.ts` runs this. A row takes some 8 ms on two cores. Kept output would
+ * exceed the limit 1,500 rows after the warm-up. OUTBOX_TEST_ROWS sets another number of rows.
  */
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";

@@ -3,7 +3,7 @@ import { describe, expect } from "bun:test";
 import type { Message, WorkerEvent, WorkOptions } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
-import { ordinaryIf, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest } from "../support/matrix.ts";
 
 const QUICK = 150;
 const SLOW = 40;
@@ -66,7 +66,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect([...printed.logs, ...printed.warnings]).toEqual([]);
   });
 
-  test.each<[string, WorkOptions, object]>([
+  rareTest.each<[string, WorkOptions, object]>([
     ["prefetch: 0", { prefetch: 0 }, {}],
     ["a single slot", { concurrency: 1 }, {}],
     ["last attempts", {}, { max_attempts: 1 }],
@@ -77,7 +77,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app.stopWhenFull(options.concurrency ?? 8, stop)).toEqual([]);
   });
 
-  test.each(["drain", "deliver"])("%s claims nothing ahead", async (method) => {
+  rareTest.each(["drain", "deliver"])("%s claims nothing ahead", async (method) => {
     await using app = await backlog(engine);
     const stopper = new AbortController();
     const options = { signal: stopper.signal, grace: "1h" };
@@ -93,7 +93,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app.stopWhenFull(8, stop)).toEqual([]);
   });
 
-  test("with a single slot, a handler can cancel the next message", async () => {
+  rareTest("with a single slot, a handler can cancel the next message", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     const requests = Array.from({ length: 100 }, (_, n) => ({
@@ -114,7 +114,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(started.filter((n) => n % 10 === 1)).toEqual([]);
   });
 
-  test("a waiting claim that an operator ends is no lost attempt", async () => {
+  rareTest("a waiting claim that an operator ends is no lost attempt", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     await outbox.enqueue(app.db, "k", {});
@@ -134,7 +134,7 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-test("on PostgreSQL, a claim that is given back wakes idle workers", async () => {
+rareTest("on PostgreSQL, a claim that is given back wakes idle workers", async () => {
   await using app = await application("postgres");
   const outbox = app.outbox();
   await outbox.enqueue(app.db, "k", {});

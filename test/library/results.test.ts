@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { OutboxClient, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const MIB = 2 ** 20;
 
@@ -17,6 +17,8 @@ function nested(depth: number): unknown {
 }
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = ordinaryIf(engine === "sqlite");
+
   /** Delivers one message for each value, which its handler returns. */
   async function returning(app, kind: object, values: readonly unknown[]) {
     const outbox = app.outbox({ job: kind });

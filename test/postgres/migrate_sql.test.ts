@@ -1,6 +1,6 @@
 /** `outbox migrate --sql` prints what `migrate` would run, on both engines. */
 import { Database } from "bun:sqlite";
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync } from "node:fs";
 import { installSql } from "../../src/index.ts";
 import {
@@ -13,6 +13,7 @@ import {
 import { resultOf } from "../fixtures/postgres/program.ts";
 import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { BASELINE, installRevision } from "../fixtures/revisions.ts";
+import { rareTest, test, testMatrix } from "../support/matrix.ts";
 
 async function expectUpToDate(host: Workstation, emptyScript: RegExp): Promise<void> {
   expect(await host.runLine("migrate --sql")).toMatch(emptyScript);
@@ -21,7 +22,7 @@ async function expectUpToDate(host: Workstation, emptyScript: RegExp): Promise<v
   expect(await host.runLine("migrate")).not.toContain("repaired");
 }
 
-test.each([0, 1])("PostgreSQL, from revision %d", async (from) => {
+testMatrix(1, [0, 1])("PostgreSQL, from revision %d", async (from) => {
   await using schema = await freshSchema(from === 0 ? "" : BASELINE);
   if (from === 0) await schema.db.run(`DROP SCHEMA ${schema.name}`);
   using host = new Workstation().settings({ database: schema.address, dispatch: DISPATCH });
@@ -36,14 +37,14 @@ test.each([0, 1])("PostgreSQL, from revision %d", async (from) => {
   await expectUpToDate(host, /^--.*$/);
 });
 
-test.each(["LATIN1", "SQL_ASCII"])("the script does not install into %s", async (encoding) => {
+rareTest.each(["LATIN1", "SQL_ASCII"])("the script does not install into %s", async (encoding) => {
   const name = uniqueName();
   await admin.run(`CREATE DATABASE ${name} TEMPLATE template0 ENCODING ${encoding} LOCALE 'C'`);
   await using db = new Session(`${SERVER_URL}/${name}`);
   expect(await resultOf(db.run(installSql("postgres")))).toMatch(new RegExp(`UTF8.*${encoding}`));
 });
 
-test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
+testMatrix(1, [0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
   using host = new Workstation();
   const database = host.file("app.db");
   host.settings({ database, dispatch: DISPATCH });

@@ -187,7 +187,7 @@ forEachEngine((open, engine) => {
       expect(await world.count("dispatch_stored_positions")).toBe(1);
     });
 
-    test.each([
+    rareTest.each([
       ["of the body", daily(9, { text: "new" }), ["s 01T09:00"]],
       ["to times that include it", daily("9,12"), ["s 01T09:00"]],
       ["to times that include it and a later one", daily("9,10"), ["s 01T09:00"]],
@@ -211,17 +211,20 @@ forEachEngine((open, engine) => {
       expect(await after(world, 1, new Cron(world, own("default")))).toEqual(["s 01T09:00"]);
     });
 
-    test.each([0, 1])("that ends a pause makes nothing up, with %d runs in it", async (runs) => {
-      await using it = await start();
-      const { world, cron } = it;
-      await it.store("s", daily(9));
-      await it.store("s", daily(9, { paused: true }));
-      expect(await after(world, 10 * HOUR, ...Array(runs).fill(cron))).toEqual([]);
-      expect(await listed(world)).toMatchObject({ paused: true, next_at: null, due_at: null });
-      await it.store("s", daily(9));
-      expect(await after(world, 60, cron)).toEqual([]);
-      expect(await after(world, DAY, cron)).toEqual(["s 02T09:00"]);
-    });
+    rareTest.each([0, 1])(
+      "that ends a pause makes nothing up, with %d runs in it",
+      async (runs) => {
+        await using it = await start();
+        const { world, cron } = it;
+        await it.store("s", daily(9));
+        await it.store("s", daily(9, { paused: true }));
+        expect(await after(world, 10 * HOUR, ...Array(runs).fill(cron))).toEqual([]);
+        expect(await listed(world)).toMatchObject({ paused: true, next_at: null, due_at: null });
+        await it.store("s", daily(9));
+        expect(await after(world, 60, cron)).toEqual([]);
+        expect(await after(world, DAY, cron)).toEqual(["s 02T09:00"]);
+      },
+    );
   });
 
   describe("waiting occurrences", () => {
@@ -245,7 +248,7 @@ forEachEngine((open, engine) => {
       expect(await world.count("dispatch_stored_positions")).toBe(0);
     });
 
-    test("that an operator retries after the removal are delivered", async () => {
+    rareTest("that an operator retries after the removal are delivered", async () => {
       await using it = await start();
       const { world, cron } = it;
       cron.answers["k"] = FAILED;
@@ -258,7 +261,7 @@ forEachEngine((open, engine) => {
       expect(await world.count("dispatch_stored_positions")).toBe(0);
     });
 
-    test("are replaced, and end as a dead letter if the series keeps failing", async () => {
+    rareTest("are replaced, and end as a dead letter if the series keeps failing", async () => {
       await using it = await start();
       const { world, cron } = it;
       cron.answers["k"] = FAILED;
@@ -271,7 +274,7 @@ forEachEngine((open, engine) => {
   });
 
   describe("a schedule that cannot fire", () => {
-    test.each([
+    rareTest.each([
       ["timing", `'{"cron":"0 9 * * *","timezone":"Mars/Olympus"}'`, "Mars/Olympus"],
       ["timing", `'{"cron":"nonsense","timezone":"UTC"}'`, "nonsense"],
       ["timing", `'{"every_ms":0}'`, "every"],

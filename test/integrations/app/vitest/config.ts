@@ -15,5 +15,5 @@ export default defineConfig({
       "../../src/index.ts": path("../../node_modules/outbox/lib/index.cjs"),
     },
   },
-  test: { testTimeout: 60_000 },
+  test: { testTimeout: 60_000, env: { TEST_LONG: "1" } },
 });

@@ -454,12 +454,14 @@ describe("the warnings in the manual are true:", () => {
     ).toContain('"delivered":1');
   });
 
-  test("BUN_OPTIONS makes it run other code, and BUN_BE_BUN stops it", () => {
+  test("BUN_OPTIONS and BUN_BE_BUN can stop it, and run no other code", () => {
     using reader = new Reader();
     reader.write("~/other.ts", 'console.log("other code");\n');
-    expect(reader.sh('BUN_OPTIONS="--preload $HOME/other.ts" outbox --version').text).toContain(
-      "other code",
-    );
+    for (const option of ["--preload $HOME/other.ts", "--inspect", "--watch", "--hot"])
+      expect(reader.sh(`BUN_OPTIONS="${option}" outbox --version`)).toEqual({
+        code: 1,
+        text: expect.stringMatching(/^error: --\w+ can't be used with this executable[^\n]*\s*$/),
+      });
     for (const args of ["~/other.ts", "exec --kind a --to b -- echo other code"]) {
       const { code, text } = reader.sh(`BUN_BE_BUN=1 outbox ${args}`);
       expect([code, text]).toEqual([70, expect.stringContaining("BUN_BE_BUN is set")]);

@@ -60,8 +60,8 @@ const CHECKERS: Env = { GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)
 const MORE_MEMORY: Env = { MIMALLOC_ALLOW_THP: "1", BUN_GC_TIMER_DISABLE: "1" };
 
 const PARALLEL: readonly string[] = [
-  // One more worker than cores, because many tests wait for child processes.
-  `--parallel=${availableParallelism() + 1}`,
+  // More workers than cores, because many tests wait for child processes, and slow ones for timers.
+  `--parallel=${availableParallelism() + (suite === "slow" ? 2 : 1)}`,
   // Isolation would load the sources again for every file.
   "--no-isolate",
   // Slow files start first. `npm test -- --update-timings` measures them again.

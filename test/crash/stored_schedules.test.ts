@@ -18,7 +18,7 @@ const WORKER = `
   new OutboxClient(db, { schema: SCHEMA }).work({ k() {} }, { lease: "1s", on_event() {} });`;
 
 const COUNT = orLong(300, 1_000);
-const KILLS = orLong(8, 24);
+const KILLS = orLong(6, 24);
 
 test.each([...ENGINES])(
   "on %s, each occurrence of hundreds of schedules becomes one message",

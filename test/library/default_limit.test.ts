@@ -3,14 +3,16 @@ import { describe, expect } from "bun:test";
 import { type Message, webhook } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { rareTest, testMatrix } from "../support/matrix.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 const THREE_DAYS = { max_attempts: 149, retry_limit: "time" };
 const EIGHT = { max_attempts: 8, retry_limit: "count" };
 const down = (): Promise<never> => Promise.reject(new Error("down"));
 
 describe.each(ENGINES)("%s", (engine) => {
-  testMatrix(2, [
+  const test = onceOnPostgres(engine);
+
+  test.each([
     ["retry_for", { retry_for: "3d" }, down, {}, THREE_DAYS],
     ["a webhook", {}, webhook(down), {}, THREE_DAYS],
     ["more attempts", { max_attempts: 9 }, down, {}, { max_attempts: 9, retry_limit: "count" }],
@@ -41,7 +43,7 @@ describe.each(ENGINES)("%s", (engine) => {
   const withOwnSignal = (message: Message) => hook({ ...message, signal: AbortSignal.abort() });
   const withOwnBug = (message: Message) => down().then(() => hook(message));
 
-  testMatrix(1, [
+  test.each([
     ["its webhook fails", {}, wrapped, {}, THREE_DAYS],
     ["it throws another error for its webhook's", {}, rethrowing, {}, THREE_DAYS],
     ["it gives its webhook another signal", {}, withOwnSignal, {}, THREE_DAYS],
@@ -62,7 +64,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(row?.reason_summary).toStartWith(`attempt 1 of ${limit.max_attempts} failed`);
   });
 
-  rareTest("deliver and a worker with prefetch raise the limit too", async () => {
+  test("deliver and a worker with prefetch raise the limit too", async () => {
     await using app = await application(engine);
     const messages = Array.from({ length: 5 }, () => ({ kind: "job" as const, body: {} }));
     const answers = await app.outbox({ job: {} }).enqueueMany(app.db, messages);
@@ -77,7 +79,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(seen).toEqual(messages.map(() => "attempt 1 of 149"));
   });
 
-  rareTest("a message keeps its limit after its first attempt, or without the record", async () => {
+  test("a message keeps its limit after its first attempt, or without the record", async () => {
     await using app = await application(engine);
     using _ = output();
     const before = app.outbox({ job: { backoff: { base: "0" } } });

@@ -3,7 +3,7 @@ import { describe, expect, setDefaultTimeout } from "bun:test";
 import type { Message } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
-import { rareTest, test } from "../support/matrix.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -12,6 +12,8 @@ type Price = Message<{ price: number }>;
 const REPLACE = { dedup_key: "price", on_duplicate: "replace" } as const;
 
 describe.each(ENGINES)("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   /** A shop whose handler keeps price 10 running until `finish` opens. */
   async function shop(kind = {}) {
     const app = await application(engine);
@@ -73,7 +75,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(app.seen).toEqual(["start 10", "end 10", "start 12", "end 12"]);
   });
 
-  rareTest("a replacement waits for a message in another worker's prefetch queue", async () => {
+  test("a replacement waits for a message in another worker's prefetch queue", async () => {
     await using app = await shop();
     await app.set(10, { dedup_key: "other" });
     const older = await app.set(11);
@@ -89,7 +91,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(app.seen.findLast((each) => each !== "end 10")).toBe("end 12");
   });
 
-  rareTest("a handler can replace its own key", async () => {
+  test("a handler can replace its own key", async () => {
     await using app = await shop();
     const seen: unknown[] = [];
     await app.set(1);
@@ -114,7 +116,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(app.seen).toEqual(["start 10", "end 10", "start 12", "end 12"]);
   });
 
-  rareTest("deliver leaves the message to a worker after five seconds", async () => {
+  test("deliver leaves the message to a worker after five seconds", async () => {
     await using app = await shop();
     const older = app.outbox.deliver(await app.set(10), app.handlers);
     await until(() => app.seen.length === 1);
@@ -125,7 +127,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await older;
   });
 
-  rareTest("a handler that ignores its timeout does not stall its key", async () => {
+  test("a handler that ignores its timeout does not stall its key", async () => {
     await using app = await shop({ timeout: "1s" });
     await app.set(10);
     app.work({ lease: "1s" });
@@ -136,7 +138,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect((await app.cli("show", "1")).stdout).toContain("ignoring its timeout");
   });
 
-  rareTest.each([
+  test.each([
     ["an ordering key", {}, { ordering_key: "price" }],
     ["one attempt at a time", { per_destination: 1 }, {}],
   ])("with %s, the claim of such a handler is still renewed", async (_, kind, more) => {

@@ -1,8 +1,9 @@
 /** Drains that are stopped early, as by a time limit, still reach every destination. */
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, spyOn } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { times } from "../fixtures/store/guards.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 /**
  * Stops the monotonic clock during synchronous work. On a busy machine, SQLite's claim would
@@ -17,6 +18,8 @@ function withInstantClaims(): Disposable {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   test.each([
     [40, {}],
     [12, {}],

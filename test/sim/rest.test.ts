@@ -6,6 +6,7 @@ import { enqueueOne, T0 } from "../support/basics.ts";
 import { rareTest, test } from "../support/matrix.ts";
 import { SharedFile } from "./shared_file.ts";
 import { PLAN, route, world } from "./world.ts";
+import { sample } from "../support/long.ts";
 
 const WORKER = {
   runsHandlers: true,
@@ -52,18 +53,21 @@ describe("the application gets the write lock", () => {
     expect(place.commands.length - before).toBeGreaterThan(760);
   });
 
-  rareTest.each([3, 5])("beside %d workers, none of which loses a lease", async (workers) => {
-    using place = backlog(8_000, 5);
-    const plan = { ...WORKER, defaultRoute: route({ leaseS: 1 }) };
-    for (let n = 0; n < workers; n += 1) place.start("forever", plan);
-    await place.advanceMs(500);
-    expect(await place.clock.until(place.file.keepWriting(2_500))).toBeLessThan(250);
+  rareTest.each(sample(1, [3, 5]))(
+    "beside %d workers, none of which loses a lease",
+    async (workers) => {
+      using place = backlog(8_000, 5);
+      const plan = { ...WORKER, defaultRoute: route({ leaseS: 1 }) };
+      for (let n = 0; n < workers; n += 1) place.start("forever", plan);
+      await place.advanceMs(500);
+      expect(await place.clock.until(place.file.keepWriting(2_500))).toBeLessThan(250);
 
-    const { commands } = place;
-    expect(place.file.count("pending")).toBeGreaterThan(0);
-    expect(new Set(commands.map(({ seq }) => seq)).size).toBe(commands.length);
-    expect(new Set(commands.map(({ runner }) => runner)).size).toBe(workers);
-  });
+      const { commands } = place;
+      expect(place.file.count("pending")).toBeGreaterThan(0);
+      expect(new Set(commands.map(({ seq }) => seq)).size).toBe(commands.length);
+      expect(new Set(commands.map(({ runner }) => runner)).size).toBe(workers);
+    },
+  );
 
   rareTest("beside three workers whose commits are slow", async () => {
     using place = backlog(8_000, 5);
@@ -74,7 +78,7 @@ describe("the application gets the write lock", () => {
     expect(place.file.count("pending")).toBeGreaterThan(0);
   });
 
-  rareTest.each([100, 500, 860, 960, 1_300])(
+  rareTest.each(sample(2, [100, 960, 500, 860, 1_300]))(
     "within a second for its first write, %d ms into run --once",
     async (afterMs) => {
       using place = backlog(2_000, 0);

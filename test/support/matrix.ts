@@ -25,6 +25,7 @@ export const testMatrix = ((few: number, rows: readonly unknown[]) =>
   }) as TestMatrix;
 
 interface TestMatrix {
+  <Row extends readonly [unknown, ...unknown[]]>(few: number, rows: readonly Row[]): Declare<Row>;
   <Row extends readonly unknown[]>(few: number, rows: readonly Row[]): Declare<Row>;
   <Row>(few: number, rows: readonly Row[]): Declare<[Row]>;
 }

@@ -5,7 +5,7 @@ import { times } from "../fixtures/store/guards.ts";
 import { forEachEngine } from "../support/engines.ts";
 import type { World } from "../support/world.ts";
 import { play, type Start, type Stream, type Traffic, type Worker } from "./traffic.ts";
-import { scaled } from "../support/long.ts";
+import { everyOther, scaled } from "../support/long.ts";
 
 /** In a round, as many messages start as there are destinations, or as the workers can claim. */
 const ROUNDS = 3;
@@ -131,11 +131,16 @@ function trafficOf(setup: (typeof SETUPS)[number]): Traffic {
   };
 }
 
-forEachEngine((open) => {
-  test.each(Object.entries(CASES))("every customer gets its turn with %s", async (_, traffic) => {
-    await using world = await open();
-    expect(await keptWaiting(world, traffic)).toEqual([]);
-  });
+forEachEngine((open, engine) => {
+  const cases = Object.entries(CASES);
+
+  test.each(engine === "sqlite" ? cases : everyOther(cases))(
+    "every customer gets its turn with %s",
+    async (_, traffic) => {
+      await using world = await open();
+      expect(await keptWaiting(world, traffic)).toEqual([]);
+    },
+  );
 
   test.each(SETUPS)("every customer gets its turn with %j", async (setup) => {
     await using world = await open();

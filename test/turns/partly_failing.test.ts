@@ -5,6 +5,7 @@ import { Cron } from "../fixtures/store/cron.ts";
 import { times } from "../fixtures/store/guards.ts";
 import { forEachEngine } from "../support/engines.ts";
 import { CLAIM, FAILED, OK, only, type World } from "../support/world.ts";
+import { sample } from "../support/long.ts";
 
 const SETTINGS = { notify_template: ["send"], catch_up: true };
 const event = (kind: string) => ({ kind, max_attempts: 149 });
@@ -37,11 +38,13 @@ async function play(world: World, receiver: Receiver, stepsPerRun: number, minut
 
 const failuresOf = ({ sent }: Cron): number => sent.filter((it) => it.outcome === "failed").length;
 
-forEachEngine((open) => {
-  describe.each([
-    ["a runner", 1],
-    ["cron", 4],
-  ])("under %s", (_, stepsPerRun) => {
+const DELIVERERS = [
+  ["cron", 4],
+  ["a runner", 1],
+] as const;
+
+forEachEngine((open, engine) => {
+  describe.each(sample(engine === "sqlite" ? 2 : 1, DELIVERERS))("under %s", (_, stepsPerRun) => {
     test.each<[string, Receiver, number]>([
       ["a burst of bad events", { badAtFirst: 100 }, 100],
       [

@@ -1,10 +1,10 @@
 /** The dashboard's links and changes, if there are several sources. */
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { twoSources } from "../fixtures/two_sources.ts";
 import { ENGINES } from "../support/engine_home.ts";
-import { ordinaryIf, rareTest, test, testMatrix } from "../support/matrix.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
+import { onceOnPostgres } from "../support/long.ts";
 
 test("a destination's link covers all sources, and a tenant's link keeps its source", async () => {
   await using place = await twoSources();
@@ -30,9 +30,9 @@ test("a destination that fails in two sources counts once", async () => {
 });
 
 describe.each(ENGINES)("with a second source on %s", (engine) => {
-  const test = ordinaryIf(engine === "sqlite");
+  const test = onceOnPostgres(engine);
 
-  testMatrix(engine === "sqlite" ? 1 : 0, [
+  test.each([
     "verb=purge&tenant-id=acme",
     "verb=cancel&user-id=42&status=pending",
     "verb=purge&tenant-id=acme&status=pending",
@@ -66,7 +66,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
   });
 });
 
-testMatrix(1, [
+test.each([
   "verb=cancel&status=pending&to=me&source=default",
   "verb=retry&status=pending&tenant-id=acme&source=default",
   "verb=purge&tenant-id=acme",
@@ -76,7 +76,7 @@ testMatrix(1, [
   expect(await web.change(await web.preview(query))).toMatchObject({ isDone: true });
 });
 
-testMatrix(1, [
+test.each([
   ["verb=hold&to=me", "missing", false],
   ["verb=hold&to=me", "damaged", false],
   ["verb=hold&to=me", "misconfigured", false],
@@ -93,7 +93,7 @@ testMatrix(1, [
   expect(await web.change(await web.preview(query))).toMatchObject({ isDone });
 });
 
-rareTest("an erasure in one source looks at the others again afterwards", async () => {
+test("an erasure in one source looks at the others again afterwards", async () => {
   await using place = await twoSources();
   await place.home.runLine("purge shop:1");
   await using web = await Serving.start(place.home);
@@ -106,7 +106,7 @@ rareTest("an erasure in one source looks at the others again afterwards", async 
   });
 });
 
-rareTest("equal holds of the library each keep their own End hold", async () => {
+test("equal holds of the library each keep their own End hold", async () => {
   await using place = await twoSources();
   for (const source of ["default", "shop"]) await place.holdByLibrary(source);
   const { destinations } = await new Looking(place.home).overview();

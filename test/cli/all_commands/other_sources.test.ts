@@ -1,11 +1,13 @@
 /** A cancel or an erasure changes one source, and fails while another one has matches. */
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { twoSources } from "../../fixtures/two_sources.ts";
 import { ENGINES } from "../../support/engine_home.ts";
-import { rareTest, test, testMatrix } from "../../support/matrix.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 describe.each(ENGINES)("with a second source on %s", (engine) => {
-  testMatrix(engine === "sqlite" ? 2 : 0, [
+  const test = onceOnPostgres(engine);
+
+  test.each([
     "purge --user-id 42",
     "cancel --to me",
     "cancel --all --dry-run",
@@ -33,7 +35,7 @@ test("an erasure succeeds with --source or --db, and once no other source matche
   expect(result).not.toHaveProperty("other_sources");
 });
 
-testMatrix(1, ["retry --status pending", "purge --status pending --kind note"])(
+test.each(["retry --status pending", "purge --status pending --kind note"])(
   "%s only mentions the matches in other sources",
   async (line) => {
     await using place = await twoSources();
@@ -50,7 +52,7 @@ test("a source that cannot be read may have matches", async () => {
   ).toMatchObject([{ other_sources: [{ source: "team", matching: null }] }]);
 });
 
-rareTest("so may a source that a mistake in the settings hides", async () => {
+test("so may a source that a mistake in the settings hides", async () => {
   await using place = await twoSources();
   await place.addTeam("misconfigured");
   expect(await place.home.runLine("cancel --user-id 7", { code: 1 })).toContain("other sources");

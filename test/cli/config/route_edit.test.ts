@@ -54,7 +54,11 @@ const LAYOUTS: Record<string, (text: string) => string> = {
   "document markers": (text) => `---\n${text}...\n`,
 };
 
-const FILES = [...initSettings(), { name: "today's init", text: skeleton() }];
+/** Of each release, the file with the most settings. `test:long` gets them all. */
+const RECORDED = initSettings().filter(
+  ({ name }, at, all) => name.split(" of ")[1] !== all[at - 1]?.name.split(" of ")[1],
+);
+const FILES = [...orLong(RECORDED, initSettings()), { name: "today's init", text: skeleton() }];
 /** The newest file gets every layout. The others get the first, and in `test:long` the first four. */
 const CASES = FILES.flatMap((file, at) =>
   Object.keys(LAYOUTS)

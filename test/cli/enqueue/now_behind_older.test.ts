@@ -1,9 +1,9 @@
 /** `enqueue --now` replaces a message whose command is still running. */
-import { describe, expect, setDefaultTimeout } from "bun:test";
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { rareTest, test } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -13,6 +13,8 @@ const COMMAND = sh(`echo start >> "$HOME/log"
   echo end >> "$HOME/log"`);
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  const test = onceOnPostgres(engine);
+
   async function withRunningCommand() {
     await using stack = new AsyncDisposableStack();
     const schema = engine === "SQLite" ? undefined : stack.use(await reusedSchema());
@@ -34,7 +36,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(station.lines("log")).toEqual(["start", "end", "start", "end"]);
   });
 
-  rareTest("it leaves its message to a runner after five seconds, and says why", async () => {
+  test("it leaves its message to a runner after five seconds, and says why", async () => {
     await using place = await withRunningCommand();
     const { station, finish } = place;
     expect(await station.runUnchecked(NOW.split(" "))).toMatchObject({

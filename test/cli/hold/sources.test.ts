@@ -1,12 +1,12 @@
 /** `hold` and `resume` cover every source, except for the holds of another source's application. */
 import { rmSync } from "node:fs";
-import { describe, expect } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { twoSources } from "../../fixtures/two_sources.ts";
 import { ENGINES } from "../../support/engine_home.ts";
-import { ordinaryIf, rareTest, test, testMatrix } from "../../support/matrix.ts";
+import { onceOnPostgres } from "../../support/long.ts";
 
 describe.each(ENGINES)("with a second source on %s", (engine) => {
-  const test = ordinaryIf(engine === "sqlite");
+  const test = onceOnPostgres(engine);
 
   test("hold --all stops every source, until resume --all", async () => {
     await using place = await twoSources(engine);
@@ -41,7 +41,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     });
   });
 
-  rareTest.each([
+  test.each([
     ["has the same end", {}, ""],
     ["ends sooner", { for: "1h" }, ""],
     ["lasts longer", {}, " --for 1h --force"],
@@ -57,7 +57,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     expect([await place.holdsIn("default"), await place.holdsIn("shop")]).toEqual([[], before]);
   });
 
-  rareTest("resume leaves a hold that the library placed during a longer one", async () => {
+  test("resume leaves a hold that the library placed during a longer one", async () => {
     await using place = await twoSources(engine);
     const { home } = place;
     await home.runLine("hold --to me");
@@ -69,7 +69,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     expect(await home.drain()).toMatchObject({ attempted: 1 });
   });
 
-  rareTest("with --source, a hold takes the place of both", async () => {
+  test("with --source, a hold takes the place of both", async () => {
     await using place = await twoSources(engine);
     await place.holdByLibrary("shop");
     await place.home.runLine("hold --to me");
@@ -77,7 +77,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     expect(await place.holdsIn("shop")).toMatchObject([{ ends_at: expect.any(Number) }]);
   });
 
-  rareTest("--json names each source, and --dry-run changes none", async () => {
+  test("--json names each source, and --dry-run changes none", async () => {
     await using place = await twoSources(engine);
     const { home } = place;
     const both = [{ source: "default" }, { source: "shop" }];
@@ -95,7 +95,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
   });
 });
 
-testMatrix(2, [
+test.each([
   ["damaged", /source team .*not a database/],
   ["missing", /source team .*does not exist yet/],
   ["misconfigured", /sources\.team.*other sources/s],
@@ -114,21 +114,18 @@ testMatrix(2, [
   },
 );
 
-rareTest(
-  "a main database that does not exist yet keeps no other source from its hold",
-  async () => {
-    await using place = await twoSources();
-    rmSync(place.home.database);
-    await place.home.runInProcess(["hold", "--all"], {
-      code: 1,
-      stdout: /^all .*\(source shop\)\n$/,
-      stderr: /source default .*does not exist yet/,
-    });
-    expect(
-      await place.home.jsonInProcess(["resume", "--all"], { code: 1, stderr: /source default/ }),
-    ).toEqual([{ changed: 1, refused: 0, unreached_sources: ["default"] }]);
-  },
-);
+test("a main database that does not exist yet keeps no other source from its hold", async () => {
+  await using place = await twoSources();
+  rmSync(place.home.database);
+  await place.home.runInProcess(["hold", "--all"], {
+    code: 1,
+    stdout: /^all .*\(source shop\)\n$/,
+    stderr: /source default .*does not exist yet/,
+  });
+  expect(
+    await place.home.jsonInProcess(["resume", "--all"], { code: 1, stderr: /source default/ }),
+  ).toEqual([{ changed: 1, refused: 0, unreached_sources: ["default"] }]);
+});
 
 test("--source, --db and OUTBOX_DB keep a hold and its end to one source", async () => {
   await using place = await twoSources();
@@ -147,7 +144,7 @@ test("a suggested resume keeps to the source of its hold", async () => {
   expect(await place.home.runLine("show 1")).toContain("outbox resume --to me --source default");
 });
 
-rareTest("so does the hold that a move suggests", async () => {
+test("so does the hold that a move suggests", async () => {
   await using place = await twoSources();
   await place.home.runLine("hold --to me --source shop");
   expect(await place.home.runLine("move shop:1 --into default --dry-run")).toContain(
@@ -155,7 +152,7 @@ rareTest("so does the hold that a move suggests", async () => {
   );
 });
 
-rareTest("a destination that only another source has is no typo", async () => {
+test("a destination that only another source has is no typo", async () => {
   await using place = await twoSources();
   const { home } = place;
   await home.runLine("enqueue --to robot --source shop");
@@ -168,7 +165,7 @@ rareTest("a destination that only another source has is no typo", async () => {
   );
 });
 
-rareTest("an end in the past is a usage error, which changes no source", async () => {
+test("an end in the past is a usage error, which changes no source", async () => {
   await using place = await twoSources();
   await place.home.runLine("hold --all --until 2020-01-01", { code: 2 });
   expect(await place.holdsIn("shop")).toEqual([]);

@@ -10,7 +10,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { only, type World } from "../../support/world.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
 import { CAUSES, refusal, Sender } from "./waiting_causes.ts";
-import { onceOnPostgres } from "../../support/long.ts";
+import { onceOnPostgres, orLong } from "../../support/long.ts";
 
 setDefaultTimeout(60_000);
 
@@ -51,6 +51,13 @@ const CASES = Object.entries(CAUSES).flatMap(([cause, ways]) =>
       ),
     ),
   ),
+);
+
+/** Each way to wait has 24 cases. These four meet every place, every absence, and a pause. */
+const USUAL = new Set([3, 4, 9, 22]);
+const SAMPLED = orLong(
+  CASES.filter((_, at) => USUAL.has(at % 24)),
+  CASES,
 );
 
 async function currentCause(desk: Desk, { store }: World, seq: number): Promise<string> {
@@ -103,7 +110,7 @@ async function follow(advice: Advice, desk: Desk, sender: Sender): Promise<strin
 forEachEngine((open, engine) => {
   const scenario = scenariosIn(open, onceOnPostgres(engine));
   // The engines differ only in their queries, and `status` makes those of the other places too.
-  const cases = CASES.filter(({ place }) => engine === "sqlite" || place === "status");
+  const cases = SAMPLED.filter(({ place }) => engine === "sqlite" || place === "status");
 
   for (const { cause, way, arrange, missing, isPaused, place } of cases) {
     const besides = `${isPaused ? ", in a pause" : ""}${missing ? `, without a ${missing}` : ""}`;

@@ -239,21 +239,21 @@ const CASES: Case[] = [
 ];
 
 forEachEngine((open) => {
-  testMatrix(2, CASES).map(([name, play, more]) => ({ name, play, more }))(
-    "when a message expires untried $name",
-    async ({ play, more }) => {
-      await using world = await open();
-      const cron = await startCron(world, more);
-      const expected = await play(world, cron);
-      await world.advanceClock(60);
-      await cron.minutes(2);
+  testMatrix(
+    2,
+    CASES.map(([name, play, more]) => ({ name, play, more })),
+  )("when a message expires untried $name", async ({ play, more }) => {
+    await using world = await open();
+    const cron = await startCron(world, more);
+    const expected = await play(world, cron);
+    await world.advanceClock(60);
+    await cron.minutes(2);
 
-      const untried = "dispatch_outbox WHERE reason_code LIKE '%.deadline' AND attempt = 0";
-      expect(await world.count(untried)).toBeGreaterThan(0);
-      expect(await reported(world)).toEqual(expected);
-      expect(await world.count("dispatch_past_holds")).toBe(0);
-    },
-  );
+    const untried = "dispatch_outbox WHERE reason_code LIKE '%.deadline' AND attempt = 0";
+    expect(await world.count(untried)).toBeGreaterThan(0);
+    expect(await reported(world)).toEqual(expected);
+    expect(await world.count("dispatch_past_holds")).toBe(0);
+  });
 
   rareTest("without expired in alerts.on, it raises no alert, nor does it later", async () => {
     await using world = await open();

@@ -26,7 +26,7 @@ test.each([
   ["cli/backup/integrity", "quick", true, false],
   ["planted_texts", "quick", false, false],
   ["cli/status/withdrawn", "slow", false, true],
-  ["store/claim_paths", "slow", false, false],
+  ["store/open", "slow", false, false],
   ["store/planted/found", "mutations", false, false],
 ])("%s is %s; rare cases: %p, long cases: %p", (name, ...expected) => {
   const file = `test/${name}.test.ts`;

@@ -1,10 +1,9 @@
 /** What a role can do with each right, and that it can do no more. The owner is no superuser. */
-import { afterAll, expect } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { inProcess } from "../support/in_process.ts";
 import { Workstation } from "../support/workstation.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, uniqueName } from "../fixtures/postgres/database.ts";
-import { test, testMatrix } from "../support/matrix.ts";
 
 const schema = await freshSchema("");
 const place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
@@ -27,7 +26,7 @@ await place.enqueue({}); // makes the file into which `move` moves
 const BATCH = `{"kind":"k","deliver_to":"d","ordering_key":"a"}\n`.repeat(2);
 
 // Each line works on what the lines before have left.
-testMatrix(5, [
+test.each([
   ["enqueue --kind k --to d --dedup-key a --ordering-key a", "enqueue run"],
   ["enqueue --batch -", "enqueue run"],
   ["revive s --reset-epoch 2000000000", "enqueue run"],

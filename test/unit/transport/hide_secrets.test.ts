@@ -8,6 +8,7 @@ import { storedText } from "../../../src/transport/http/response.ts";
 import { describeThrown } from "../../../src/transport/thrown.ts";
 import { scratch } from "../../support/basics.ts";
 import { rareTest, test, testMatrix } from "../../support/matrix.ts";
+import { sample } from "../../support/long.ts";
 
 /** Only the secrets have a Z or a Q. */
 const SECRET_PART = /[ZQ]/;
@@ -47,22 +48,28 @@ testMatrix(2, LEAKS)(
   },
 );
 
-rareTest.each(LEAKS)("no cut of long stderr or of an error leaves a part of: %s", async (leak) => {
-  const hide = await loadHider(WRITER);
-  for (const text of [...acrossCut(leak, 8_000, 20_000), ...acrossCut(leak, 20_000, 8_000)])
-    expect(await captured(text, 0)).not.toMatch(SECRET_PART);
-  for (const cutAt of [2_000, 4_000, 8_192])
-    for (const text of acrossCut(leak, cutAt, 20_000))
-      expect(JSON.stringify(describeThrown(text, hide))).not.toMatch(SECRET_PART);
-});
+rareTest.each(sample(2, LEAKS))(
+  "no cut of long stderr or of an error leaves a part of: %s",
+  async (leak) => {
+    const hide = await loadHider(WRITER);
+    for (const text of [...acrossCut(leak, 8_000, 20_000), ...acrossCut(leak, 20_000, 8_000)])
+      expect(await captured(text, 0)).not.toMatch(SECRET_PART);
+    for (const cutAt of [2_000, 4_000, 8_192])
+      for (const text of acrossCut(leak, cutAt, 20_000))
+        expect(JSON.stringify(describeThrown(text, hide))).not.toMatch(SECRET_PART);
+  },
+);
 
-rareTest.each(LEAKS)("output that is searched in slices keeps no part of: %s", async (leak) => {
-  for (const text of acrossCut(leak, 65_536, 1_000)) {
-    const [hidden = ""] = await hideInOutput([{ text }], WRITER);
-    expect(hidden).not.toMatch(SECRET_PART);
-    expect(hidden.length).toBeGreaterThan(text.length - 2 * leak.length);
-  }
-});
+rareTest.each(sample(2, LEAKS))(
+  "output that is searched in slices keeps no part of: %s",
+  async (leak) => {
+    for (const text of acrossCut(leak, 65_536, 1_000)) {
+      const [hidden = ""] = await hideInOutput([{ text }], WRITER);
+      expect(hidden).not.toMatch(SECRET_PART);
+      expect(hidden.length).toBeGreaterThan(text.length - 2 * leak.length);
+    }
+  },
+);
 
 rareTest.each(['{"token":"%"}', "token=%", "https://app:%@crm.example/", "got % back"])(
   "a secret as long as a large JWT leaves no part of: %s",

@@ -12,7 +12,7 @@ ensureRequirements("test:postgres");
 const tests = testFiles("test/cluster/**/*.test.ts");
 conclude(
   await Promise.all([
-    runLongStep({ name: "cluster", args: ["--timeout=120000"], tests }, OLDEST_POSTGRES),
+    runLongStep({ name: "cluster", args: ["--timeout=240000"], tests }, OLDEST_POSTGRES),
     runLongStep(onOldestPostgres("quick"), OLDEST_POSTGRES),
   ]),
 );

@@ -18,7 +18,7 @@ const others = files.filter((file) => ![...tmux, ...receivers, ...limited].inclu
 
 // The tests of tmux and of receivers mostly wait, so the others run beside them.
 const results = await Promise.all([
-  runTests("system-tmux", tmux, ["--parallel=3", "--no-isolate"]),
+  runTests("system-tmux", tmux, ["--parallel=4", "--no-isolate"]),
   runTests("system-receivers", receivers).then(async (result) => [result, ...(await runLimited())]),
   runTests("system", others, ["--parallel=2", "--no-isolate"]),
 ]);

@@ -1,6 +1,6 @@
 /**
  * Tests the built program against crashes: `npm run torture` takes about an hour on two cores,
- * `npm run torture:quick` about five minutes. It kills the program before every system call that
+ * `npm run torture:quick` about three minutes. It kills the program before every system call that
  * writes. It cuts the power of its disk at every moment, fills the disk, and lets every call to its
  * files fail. It also races and freezes runners. A missing tool is an error. The figures go to
  * dist/torture.json.

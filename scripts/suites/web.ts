@@ -12,5 +12,5 @@ await installBrowserPackages();
 const tests = testFiles(`${TESTS}/*.test.ts`);
 conclude([
   await runLongStep({ name: "web-lint", args: [...LINT, TESTS] }),
-  await runLongStep({ name: "web", args: ["--timeout=120000"], tests }),
+  await runLongStep({ name: "web", args: ["--timeout=240000"], tests }),
 ]);

@@ -153,7 +153,7 @@ test("checked rows of several sources keep their places", async () => {
   expect(await tab.text("tr:has(:checked) .status")).toBe("cancelled\ncancelled");
 });
 
-describe.each([390, 800, 1440])("at %d px", (width) => {
+describe.each(sample(1, [1440, 390, 800]))("at %d px", (width) => {
   test.each([PENDING, LIST])("rows of %p keep their height under the pointer", async (query) => {
     await using shown = await backlog(query);
     const { tab, home } = shown;

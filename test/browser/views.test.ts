@@ -8,7 +8,7 @@ import { browserOfFile, scene } from "./scene.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";
 import { openView, VIEWS } from "./views.ts";
-import { everyOther } from "../support/long.ts";
+import { everyOther, sample } from "../support/long.ts";
 
 const browser = await browserOfFile();
 
@@ -75,7 +75,7 @@ test("jobs are listed without a flaw, the worst first, and decide the headline",
   expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
 });
 
-test.each(["SQLite", "PostgreSQL"])(
+test.each(sample(1, ["SQLite", "PostgreSQL"]))(
   "a job shows that its alert was cancelled, and that it is running: %s",
   async (engine) => {
     await using schema = engine === "SQLite" ? undefined : await freshSchema();

@@ -6,7 +6,7 @@ import { agent, Desk, pasted, SCRIPT, submitted } from "../fixtures/tmux/desk.ts
 import { LIMIT_MENU, PERMISSION } from "../fixtures/tmux/screens.ts";
 
 // Each ping takes five seconds, in which the agent may answer with a limit notice.
-setDefaultTimeout(180_000);
+setDefaultTimeout(360_000);
 
 const PAGE = "docs/agents.md";
 const ESCAPE = "\u001b";

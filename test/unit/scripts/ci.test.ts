@@ -55,7 +55,7 @@ test("the suites that need packages wait for the installation", () => {
 });
 
 test("the suites that mostly wait run side by side", () => {
-  const untilOtherHasBegun = `until grep -q torture "$TMPDIR/calls"; do sleep 0.01; done`;
+  const untilOtherHasBegun = `until grep -q test:web "$TMPDIR/calls"; do sleep 0.01; done`;
   const { code } = ci("run test:postgres", `${untilOtherHasBegun}; echo "3 passed, 0 failed"`);
   expect(code).toBe(0);
 });

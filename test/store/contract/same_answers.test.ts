@@ -32,8 +32,12 @@ test.each(seeds(4))("both engines give the same answers in scenario %d", (seed) 
   compare((world) => new LifecycleScenario(world, seed), 200),
 );
 
-test.each(seeds(24))("both engines give the same answers in scenario %d of the features", (seed) =>
-  compare((world) => new FeatureScenario(world, seed), 300),
+/** These seeds find faults of test/postgres/planted, so they always run. */
+const FINDING_FAULTS = [4, 7, 9, 11, 21];
+
+test.each([...new Set([...seeds(24), ...FINDING_FAULTS])])(
+  "both engines give the same answers in scenario %d of the features",
+  (seed) => compare((world) => new FeatureScenario(world, seed), 300),
 );
 
 test.each(seeds(6))("both engines agree on keep_while_unfinished with seed %d", (seed) =>

@@ -3,7 +3,6 @@
  * Producers store their messages, and everything else names the migration.
  */
 import { expect } from "bun:test";
-import pg from "pg";
 import { OutboxClient, type WorkerEvent } from "../../src/index.ts";
 import { MIGRATIONS } from "../../src/store/postgres/schema.ts";
 import {
@@ -14,6 +13,7 @@ import {
 import { output } from "../fixtures/output.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, uniqueName } from "../fixtures/postgres/database.ts";
+import { poolAt } from "../fixtures/postgres/pool.ts";
 import { rareTest, test } from "../support/matrix.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { freshRoles, restorePostgres } from "./postgres_dump.ts";
@@ -34,11 +34,7 @@ async function unmigrated(role: "owner" | "run" = "owner", settings: object = {}
   const address = asUser(roles[role], database.address);
   const host = stack.use(new Workstation());
   host.settings({ database: address, dispatch: DISPATCH, ...settings });
-  const poolOf = (user: string): pg.Pool => {
-    const pool = new pg.Pool({ connectionString: asUser(user, database.address) });
-    pool.on("error", () => {}); // dropping the database ends a connection that is still closing
-    return owned.adopt(pool, (it) => it.end());
-  };
+  const poolOf = (user: string) => owned.use(poolAt(asUser(user, database.address)));
   const statuses = (): Promise<string[]> =>
     db.value(`SELECT coalesce(json_agg(status ORDER BY seq), '[]') FROM outbox.dispatch_outbox`);
   const owned = stack.move();

@@ -1,12 +1,12 @@
 /** Results and `outbox.wait` on PostgreSQL: roles, locks and outages. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import pg from "pg";
 import { OutboxClient, typed } from "../../src/index.ts";
 import { freshRoles, restorePostgres } from "../compatibility/postgres_dump.ts";
 import { application, errorOf, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { type Fresh, freshRole, SERVER_URL } from "../fixtures/postgres/database.ts";
+import { poolAt } from "../fixtures/postgres/pool.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 
 setDefaultTimeout(60_000);
@@ -15,9 +15,9 @@ const kinds = { job: { result: typed<number>() } };
 const HANDLERS = { job: () => 42 };
 
 function clientOf({ address, db }: Fresh, role = "postgres") {
-  const pool = new pg.Pool({ connectionString: asUser(role, address) });
+  const pool = poolAt(asUser(role, address));
   const outbox = new OutboxClient(pool, { kinds, schema: db.schema });
-  return { pool, outbox, [Symbol.asyncDispose]: () => pool.end() };
+  return { pool, outbox, [Symbol.asyncDispose]: pool[Symbol.asyncDispose] };
 }
 
 /** Makes a role that has this privilege on all columns of the messages but one, and all others. */

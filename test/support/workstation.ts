@@ -218,7 +218,9 @@ export interface Background {
 
 /** Waits for a condition. If it never comes, the time limit of the test ends the wait. */
 export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await hostClock.sleep(20);
+  // The pauses grow, because a check may open a database or start a program beside other tests.
+  for (let pauseMs = 20; !(await condition()); pauseMs = Math.min(100, pauseMs * 1.1))
+    await hostClock.sleep(pauseMs);
 }
 
 /**

@@ -6,7 +6,7 @@
 import { basename } from "node:path";
 import { faketime } from "./faketime.ts";
 import { ensureRequirements } from "./requirements.ts";
-import { conclude, type Result, runLongStep, testFiles } from "./steps.ts";
+import { conclude, type Result, runLongStep, testFiles, TIMINGS } from "./steps.ts";
 
 ensureRequirements("test:system");
 
@@ -16,11 +16,13 @@ const receivers = ["test/system/receivers.test.ts"];
 const limited = [...testFiles("test/system/hostile/*.test.ts"), "test/system/heavy.test.ts"];
 const others = files.filter((file) => ![...tmux, ...receivers, ...limited].includes(file));
 
+const SHARED_WORKERS = ["--no-isolate", ...TIMINGS];
+
 // The tests of tmux and of receivers mostly wait, so the others run beside them.
 const results = await Promise.all([
-  runTests("system-tmux", tmux, ["--parallel=4", "--no-isolate"]),
+  runTests("system-tmux", tmux, ["--parallel=4", ...SHARED_WORKERS]),
   runTests("system-receivers", receivers).then(async (result) => [result, ...(await runLimited())]),
-  runTests("system", others, ["--parallel=2", "--no-isolate"]),
+  runTests("system", others, ["--parallel=3", ...SHARED_WORKERS]),
 ]);
 conclude(results.flat());
 

@@ -42,7 +42,7 @@ function ci(args = "none", script = ":"): { code: number; lines: string[]; calls
 test("CI runs npm test before it installs anything, then each suite once, and prints their times", () => {
   const { code, lines, calls } = ci();
   const suites = SUITES.map((name) => `npm run ${name}`);
-  expect(calls.slice(0, 2)).toEqual(["npm test", "npm run test:slow"]);
+  expect(calls[0]).toBe("npm test");
   expect(calls.toSorted()).toEqual(["npm test", PROVISION, ...suites].toSorted());
   const timed = lines.flatMap((line) => /^ok +(\S+) +\d+ s +3 passed$/.exec(line)?.[1] ?? []);
   expect(timed).toEqual(["test", ...SUITES]);
@@ -51,7 +51,7 @@ test("CI runs npm test before it installs anything, then each suite once, and pr
 
 test("the suites that need packages wait for the installation", () => {
   const { calls } = ci(PROVISION.slice(4), 'sleep 0.2; echo installed >> "$TMPDIR/calls"');
-  expect(calls.slice(4, 6)).toEqual(["installed", "npm run test:system"]);
+  expect(calls.slice(3, 5)).toEqual(["installed", "npm run test:system"]);
 });
 
 test("the suites that mostly wait run side by side", () => {

@@ -22,7 +22,7 @@ const SHARED_WORKERS = ["--no-isolate", ...TIMINGS];
 const results = await Promise.all([
   runTests("system-tmux", tmux, ["--parallel=4", ...SHARED_WORKERS]),
   runTests("system-receivers", receivers).then(async (result) => [result, ...(await runLimited())]),
-  runTests("system", others, ["--parallel=3", ...SHARED_WORKERS]),
+  runTests("system", others, ["--parallel=2", ...SHARED_WORKERS]),
 ]);
 conclude(results.flat());
 

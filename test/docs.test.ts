@@ -457,7 +457,8 @@ describe("the warnings in the manual are true:", () => {
   test("BUN_OPTIONS and BUN_BE_BUN can stop it, and run no other code", () => {
     using reader = new Reader();
     reader.write("~/other.ts", 'console.log("other code");\n');
-    for (const option of ["--preload $HOME/other.ts", "--inspect", "--watch", "--hot"])
+    const loading = ["--preload $HOME/other.ts", "--require $HOME/other.ts", "--install=fallback"];
+    for (const option of [...loading, "--inspect", "--watch", "--hot"])
       expect(reader.sh(`BUN_OPTIONS="${option}" outbox --version`)).toEqual({
         code: 1,
         text: expect.stringMatching(/^error: --\w+ can't be used with this executable[^\n]*\s*$/),

@@ -78,8 +78,13 @@ function proveItRuns(binary: string): void {
   });
   const said = run.stdout.toString().trim();
   if (run.exitCode === 0 && said.split(" ").at(-1) === version) return;
+
+  // Bun's own error names the option, but not the variable that it came from.
+  const hint = process.env["BUN_OPTIONS"]
+    ? "outbox does not take every option of Bun; unset BUN_OPTIONS, also where outbox runs"
+    : "";
   throw new Error(
     `\`outbox version\` should print ${version}; ` +
-      `it printed "${said}", exit ${run.exitCode}\n${run.stderr.toString()}`,
+      `it printed "${said}", exit ${run.exitCode}\n${run.stderr.toString()}${hint}`,
   );
 }

@@ -36,3 +36,12 @@ test("install:user still installs the executable if XDG_DATA_HOME cannot take th
   });
   expect(existsSync(home.file(".local/bin/outbox"))).toBe(true);
 });
+
+test("install:user names BUN_OPTIONS if the executable refuses them, and installs nothing", () => {
+  using home = scratch();
+  expect(install({ HOME: home.path, BUN_OPTIONS: "--install=fallback" })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("unset BUN_OPTIONS"),
+  });
+  expect(existsSync(home.file(".local/bin/outbox"))).toBe(false);
+});

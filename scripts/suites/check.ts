@@ -13,7 +13,7 @@ import type { Env } from "./environment.ts";
 import { runLongCasesOfOtherSuites } from "./long.ts";
 import { ensureRequirements } from "./requirements.ts";
 import { scratchRoot } from "./scratch_root.ts";
-import { conclude, type Result, runStep, type Step, testFiles, TIMINGS } from "./steps.ts";
+import { conclude, type Result, runStep, type Step, testFiles } from "./steps.ts";
 import { groupOf, hasLongCases, hasRareCases } from "./test_groups.ts";
 
 const suite =
@@ -64,7 +64,9 @@ const PARALLEL: readonly string[] = [
   `--parallel=${availableParallelism() + (suite === "slow" ? 2 : 1)}`,
   // Isolation would load the sources again for every file.
   "--no-isolate",
-  ...TIMINGS,
+  // Slow files start first. `npm test -- --update-timings` measures them again.
+  "--timings=test/timings.json",
+  ...process.argv.filter((argument) => argument === "--update-timings"),
 ];
 
 if (suite === "long") ensureRequirements("test:long");

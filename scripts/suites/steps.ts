@@ -6,15 +6,6 @@ import { crashesIn, failuresIn, sum, type Tally, tally } from "./tally.ts";
 
 const root = join(import.meta.dir, "../..");
 
-/**
- * With these flags, parallel tests start their slow files first, so that no worker is left alone
- * with one at the end. A suite that gets `--update-timings` measures its files again.
- */
-export const TIMINGS: readonly string[] = [
-  "--timings=test/timings.json",
-  ...process.argv.filter((argument) => argument === "--update-timings"),
-];
-
 export interface Step {
   readonly name: string;
   /** The arguments of Bun. For a test run, these are the flags of `bun test`. */

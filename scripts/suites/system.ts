@@ -6,7 +6,7 @@
 import { basename } from "node:path";
 import { faketime } from "./faketime.ts";
 import { ensureRequirements } from "./requirements.ts";
-import { conclude, type Result, runLongStep, testFiles, TIMINGS } from "./steps.ts";
+import { conclude, type Result, runLongStep, testFiles } from "./steps.ts";
 
 ensureRequirements("test:system");
 
@@ -16,7 +16,8 @@ const receivers = ["test/system/receivers.test.ts"];
 const limited = [...testFiles("test/system/hostile/*.test.ts"), "test/system/heavy.test.ts"];
 const others = files.filter((file) => ![...tmux, ...receivers, ...limited].includes(file));
 
-const SHARED_WORKERS = ["--no-isolate", ...TIMINGS];
+/** Slow files start first, so that no worker is left alone with one at the end. */
+const SHARED_WORKERS = ["--no-isolate", "--timings=test/timings.json"];
 
 // The tests of tmux and of receivers mostly wait, so the others run beside them.
 const results = await Promise.all([

@@ -1,4 +1,4 @@
-/** `npm run install:user` installs the man page together with the executable. */
+/** `npm run install:user` installs the executable if it runs, and the man page with it. */
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -37,6 +37,7 @@
  *   npm run bench -- agents             what watching agents adds to an idle run --once
  *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory,
  *                                       3 relaying 1 GiB against the last release
+ *   npm run bench -- send               1 the time of send beside enqueue --now, 2 its memory
  *   npm run bench -- jobs               a default worker's CPU against the last release:
  *                                       1 SQLite, 2 PostgreSQL, with its throughput
  *   npm run bench -- results            a worker without results, against the commit before them:
@@ -95,6 +96,7 @@ import { rateLimits } from "./rate_limits.ts";
 import { againstRelease } from "./release.ts";
 import { isMet, type Line, type Results, table, today } from "./report.ts";
 import { scheduleCosts } from "./schedules.ts";
+import { sendMemory, sendTime } from "./send.ts";
 import { starts } from "./start.ts";
 import { dueAtOnce, notDue } from "./stored_schedules/costs.ts";
 import { statusOfFile, statusOfServer } from "./status.ts";
@@ -219,6 +221,11 @@ const AGENTS: readonly Measurement[] = [
   { goals: [1], measure: (place) => watchingCosts(place, ROUNDS) },
 ];
 
+const SEND: readonly Measurement[] = [
+  { goals: [1], measure: (place) => sendTime(place, ROUNDS) },
+  { goals: [2], measure: sendMemory },
+];
+
 const EXEC: readonly Measurement[] = [
   { goals: [1], measure: (place) => execTime(place, ROUNDS) },
   { goals: [2], measure: execMemory },
@@ -265,6 +272,7 @@ const benchmark = new Map([
   ["producers", { measurements: PRODUCERS, rounds: 5 }],
   ["deliver", { measurements: DELIVER, rounds: 9 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
+  ["send", { measurements: SEND, rounds: 200 }],
   ["exec", { measurements: EXEC, rounds: 200 }],
   ["jobs", { measurements: JOBS, rounds: 8 }],
   ["results", { measurements: RESULTS, rounds: 8 }],
@@ -274,7 +282,7 @@ const benchmark = new Map([
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "exec", "jobs", "results", "turns", "beside", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "send", "exec", "jobs", "results", "turns", "beside", or nothing`,
   );
   process.exit(64);
 }

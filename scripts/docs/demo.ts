@@ -1,5 +1,5 @@
 /**
- * Tells the README's outage: a message fails, waits, and arrives once its receiver is back.
+ * Shows an outage: a message fails, waits, and arrives once its receiver is back.
  * `npm start` runs it after the build, with dist/outbox in a temporary home directory. It exits
  * non-zero if a result is wrong.
  */
@@ -39,20 +39,17 @@ async function demo(): Promise<void> {
   console.log(indent(SETTINGS));
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
-  await show(
-    `echo 'disk is full' | outbox enqueue ${CONFIG} --kind alert --to ops --text-file - --dedup-key disk`,
-  );
-  await show(`outbox run --once ${CONFIG}`);
+  await show(`outbox send ${CONFIG} 'disk is full'`);
   await show(`outbox ls ${CONFIG}`);
   await expectStatus("pending");
 
   console.log("\nThe drive comes back, and the next run delivers the message.\n");
   await show(
-    `mkdir ~/demo/nas && sleep 5 && outbox run --once ${CONFIG} && cat ~/demo/nas/alerts.txt`,
+    `mkdir ~/demo/nas && sleep 5 && outbox run --once ${CONFIG} && cat ~/demo/nas/alerts.txt && echo`,
   );
   await expectStatus("delivered");
   const received = readFileSync(join(home, "demo/nas/alerts.txt"), "utf8");
-  if (received !== "disk is full\n") throw new Error("demo: the message did not arrive once");
+  if (received !== "disk is full") throw new Error("demo: the message did not arrive once");
   console.log("\nThe message survived the outage and arrived once the receiver was back.");
 }
 

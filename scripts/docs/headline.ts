@@ -37,12 +37,6 @@ function postgresWorkers(part: PartName, load: string): string[] {
   ];
 }
 
-function postgresProducers(): string[] {
-  const of = (queue: string): string =>
-    rate("producers-own-disk", `0 ms, ${queue}: 16 producers, a worker`);
-  return [of("outbox"), of("graphile-worker"), "", of("pg-boss"), ""];
-}
-
 function postgresBatches(): string[] {
   const [outbox, graphileWorker] = sides("broadcast", "1,000 without keys");
   return [outbox, graphileWorker, "", "", ""];
@@ -59,13 +53,9 @@ export function headline(): string {
       "workers",
       "3 ms syncs, 8 x 8",
     ),
-    "PostgreSQL: one worker with empty jobs": postgresWorkers("empty-handlers", "8 empty handlers"),
-    "PostgreSQL: single enqueues of 16 producers, beside a worker": postgresProducers(),
     "PostgreSQL: enqueues in batches of 1,000": postgresBatches(),
-    "SQLite on Node: 10 handlers with jobs of 20 ms": sqlite("waiting handlers at 10"),
     "SQLite on Node: 8 handlers with empty jobs": sqlite("worker at 8"),
     "SQLite on Node: single enqueues": sqlite("enqueue"),
-    "SQLite on Node: enqueues in batches of 100": sqlite("enqueueMany"),
   };
   const rows = Object.entries(workloads).map(([workload, rates]) => [
     workload,

@@ -1,5 +1,6 @@
 /** Fills the placeholders in a value of an HTTP request, and shortens the text and the title. */
-import { rawBody } from "./envelope.ts";
+import { CUT_MARK, cutEnd, cutMiddle, sizeOf, startOf, type TextLimit } from "./cut.ts";
+import { rawBody, textOf } from "./envelope.ts";
 import { compactJson, valueAt } from "./json.ts";
 import {
   type CommandFields,
@@ -7,7 +8,6 @@ import {
   placeholderOf,
   placeholderValue,
 } from "./template.ts";
-import { bytesOf } from "./text.ts";
 
 export interface MessageField {
   readonly placeholder: Placeholder;
@@ -33,12 +33,6 @@ export interface Piece extends Pick<Literal, "text" | "shown"> {
 
 export type TextTemplatePart = Literal | MessageField;
 
-export interface TextLimit {
-  readonly size: number;
-  /** Characters are counted in UTF-16 units, so a text that fits also fits in code points. */
-  readonly unit: "characters" | "bytes";
-}
-
 /** Returns the field if the whole text is a placeholder of an HTTP route, else null. */
 export function fieldOf(text: string): MessageField | null {
   const placeholder = placeholderOf(text);
@@ -62,22 +56,25 @@ export function bodyField({ payload }: CommandFields, keys: readonly string[]): 
   return valueAt(rawBody(payload) ?? "{}", keys);
 }
 
-function partText(part: TextTemplatePart, message: CommandFields): string {
+function isTitle(part: TextTemplatePart): boolean {
+  return "placeholder" in part && ["{title}", "{body.title}"].includes(fieldName(part));
+}
+
+/** @param hasTitle whether the value has the title too, which a blank text must then not repeat */
+function partText(part: TextTemplatePart, message: CommandFields, hasTitle: boolean): string {
   if ("text" in part) return part.text;
-  if (part.keys === undefined) return cut(placeholderValue(message, part.placeholder), part.limit);
+  if (hasTitle && isText(part)) return textOf(rawBody(message.payload) ?? "");
+
+  if (part.keys === undefined) {
+    const value = placeholderValue(message, part.placeholder);
+    return part.limit === undefined ? value : cutEnd(value, part.limit);
+  }
   const json = bodyField(message, part.keys) ?? "";
   return json.startsWith('"') ? (JSON.parse(json) as string) : compactJson(json);
 }
 
-const MARK = "…";
-
-function cut(text: string, limit: TextLimit | undefined): string {
-  if (limit === undefined || sizeOf(text, limit.unit) <= limit.size) return text;
-  return startOf(text, limit.size - sizeOf(MARK, limit.unit), limit.unit) + MARK;
-}
-
 /**
- * Returns the text of each part. If one is `{text}`, it is shortened until all fit in the limit
+ * Returns the text of each part. If one is `{text}`, its middle is cut until all fit in the limit
  * together. If the other parts leave no room for it, the whole value is cut at its end.
  */
 export function fill(
@@ -85,7 +82,8 @@ export function fill(
   message: CommandFields,
   limit: TextLimit | null,
 ): string[] {
-  const texts = parts.map((part) => partText(part, message));
+  const hasTitle = parts.some(isTitle);
+  const texts = parts.map((part) => partText(part, message, hasTitle));
   if (limit === null || !parts.some(isText)) return texts;
 
   const { unit } = limit;
@@ -94,14 +92,14 @@ export function fill(
   if (excess <= 0) return texts;
 
   const size = sizes[parts.findIndex(isText)] ?? 0;
-  const room = size - Math.ceil(excess / parts.filter(isText).length) - sizeOf(MARK, unit);
-  if (room >= 0)
+  const room = size - Math.ceil(excess / parts.filter(isText).length);
+  if (room >= sizeOf(CUT_MARK, unit))
     return parts.map((part, at) => {
       const text = texts[at] ?? "";
-      return isText(part) ? startOf(text, room, unit) + MARK : text;
+      return isText(part) ? cutMiddle(text, { size: room, unit }) : text;
     });
 
-  let left = limit.size - sizeOf(MARK, unit);
+  let left = limit.size - sizeOf(CUT_MARK, unit);
   return parts.map((part, at) => {
     const text = texts[at] ?? "";
     const available = left;
@@ -110,30 +108,9 @@ export function fill(
     if (available < 0) return "";
     // A secret is dropped whole: if a response echoed half of it, redaction would miss that half.
     return "text" in part && part.shown !== undefined
-      ? MARK
-      : startOf(text, available, unit) + MARK;
+      ? CUT_MARK
+      : startOf(text, available, unit) + CUT_MARK;
   });
-}
-
-export function sizeOf(text: string, unit: TextLimit["unit"]): number {
-  return unit === "bytes" ? bytesOf(text) : text.length;
-}
-
-/** In UTF-16 units. A longer grapheme cluster is split, so that it cannot displace the text. */
-const LONGEST_CLUSTER = 64;
-
-let segmenter: Intl.Segmenter | undefined;
-
-/** Cuts a text that exceeds `size` to the longest prefix that fits, between grapheme clusters. */
-function startOf(text: string, size: number, unit: TextLimit["unit"]): string {
-  // Whether a cluster ends at a position depends only on the code points up to the next one.
-  const head = text.slice(0, size + 2);
-  let end = size;
-  if (unit === "bytes") end = new TextEncoder().encodeInto(head, new Uint8Array(size)).read;
-  else if ((head.codePointAt(end - 1) ?? 0) > 0xffff) end -= 1;
-  segmenter ??= new Intl.Segmenter();
-  const start = segmenter.segment(head).containing(end)?.index ?? end;
-  return head.slice(0, end - start > LONGEST_CLUSTER ? end : start);
 }
 
 /** Encodes a name or a value as application/x-www-form-urlencoded. */

@@ -1,11 +1,11 @@
 /** Placeholders in a URL. A message can change only the path segment or query value they are in. */
+import type { TextLimit } from "./cut.ts";
 import {
   fieldName,
   fill,
   type Literal,
   type MessageField,
   type TextTemplatePart,
-  type TextLimit,
 } from "./http_text.ts";
 import type { CommandFields } from "./template.ts";
 import { percentDecoded } from "./text.ts";

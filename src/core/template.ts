@@ -4,6 +4,7 @@
  * variable or all of stdin. No value is inserted into another text.
  */
 import { withoutFiles } from "./connection_url.ts";
+import { cutEnd } from "./cut.ts";
 import { compactJson } from "./json.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { envelopeBytes, rawBody, textOf, titleOf } from "./envelope.ts";
@@ -133,12 +134,41 @@ export function placeholderValue(dispatch: CommandFields, name: Placeholder): st
     case "body":
       return rawBody(lineOf(dispatch.payload)) ?? "";
     case "text":
-      return textOf(rawBody(dispatch.payload) ?? "");
+      return textOrTitle(rawBody(dispatch.payload) ?? "");
     case "title":
       return titleOf(rawBody(dispatch.payload) ?? "") ?? dispatch.kind;
+    case "slack_summary":
+      return escapedForSlack(summaryOf(rawBody(dispatch.payload) ?? "", dispatch.kind));
     default:
       return name satisfies never;
   }
+}
+
+/** A message with only a title would otherwise arrive as nothing on a route that sends the text. */
+function textOrTitle(body: string): string {
+  const text = textOf(body);
+  return text.trim() === "" ? (titleOf(body) ?? text) : text;
+}
+
+/** About as much as a phone's notification shows. */
+const SUMMARY_LIMIT = { size: 200, unit: "characters" } as const;
+
+/** Returns the title and the start of the text, on one line. Without either, the kind is the title. */
+function summaryOf(body: string, kind: string): string {
+  const whole = textOf(body);
+  const text = whole.replace(/[\s\p{Cc}]+/gu, " ").trim();
+  const hasOwnText = whole !== body && text !== "";
+  const title = titleOf(body) ?? (hasOwnText ? null : kind);
+
+  // The report of a job begins with its title.
+  const needsTitle = title !== null && !`${text} `.startsWith(`${title} `);
+  if (!needsTitle) return cutEnd(text, SUMMARY_LIMIT);
+  return cutEnd(text === "" ? title : `${title}: ${text}`, SUMMARY_LIMIT);
+}
+
+/** Slack reads `<!channel>` as a mention, and decodes no other entities than these three. */
+function escapedForSlack(text: string): string {
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }
 
 /**
@@ -221,6 +251,7 @@ export const PLACEHOLDERS = [
   "body",
   "text",
   "title",
+  "slack_summary",
   "dedup_key",
   "correlation_id",
   "created_at",

@@ -7,7 +7,7 @@ import type { Context } from "../app/context.ts";
 import { HOUR_S } from "../app/direct/limits.ts";
 import { type DirectResult, type Interrupts, sendDirectly } from "../app/direct/send.ts";
 import type { ReportRoute, RunRecorder } from "./record_run.ts";
-import { reportOfFailure, timeBetweenReminders } from "./rules.ts";
+import { lastEventOf, reportOfFailure, timeBetweenReminders } from "./rules.ts";
 
 /** @param error why the report could not be stored or claimed */
 export async function reportDirectly(
@@ -28,7 +28,7 @@ export async function reportDirectly(
   if (report === undefined) return { is: "skipped" };
   marks.noteUnfiledReport(report);
 
-  const isReminder = lastReport?.event === "failed";
+  const isReminder = lastEventOf({ ...known, lastReport })?.event === "failed";
   const cause = errorMessage(error);
   const message = {
     request: await requests.directReport(run, report, { isReminder, cause }),

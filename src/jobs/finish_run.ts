@@ -91,7 +91,7 @@ async function checkDelivery(
   context: Context,
 ): Promise<void> {
   const fault = recorded.report === undefined ? await routeFault(recorded, context) : null;
-  const needsRunner = isReportWaiting || job.overdueS !== undefined;
+  const needsRunner = isReportWaiting || typeof job.overdueS === "number";
   if (fault === null && !needsRunner) return;
 
   const { checkRunner } = await import("./runner_check.ts");

@@ -6,6 +6,7 @@ import { sha256 } from "../platform/hash.ts";
 import { nodeFs, orNull } from "../platform/system.ts";
 import type { JobRun } from "./process/run_job.ts";
 import { isTimeLimit, type MonitoredJob } from "./job.ts";
+import { overduePeriod } from "./rules.ts";
 import type { JobHistory, JobState } from "./state.ts";
 
 export const KEPT_RUNS = 30;
@@ -19,7 +20,7 @@ export function historyAfter(
   { endedAt, durationS, code, signal }: JobRun,
   result: RunResult,
 ): JobHistory {
-  const { name, host, overdueS } = job;
+  const { name, host } = job;
   const timing = { endedAt, durationS: Math.round(durationS * 1_000) / 1_000 };
   const exitCode = signal === null ? code : null;
   const run = { ...timing, result, exitCode, signal };
@@ -30,10 +31,6 @@ export function historyAfter(
   const olderRuns = [...(before.olderFailures ?? []), ...runs.slice(0, -KEPT_RUNS)];
   const isSuccess = result === "succeeded";
 
-  // Only a success postpones the time. A file of 0.10.0 has only that of its alert.
-  const latestOverdueAt = isSuccess ? undefined : (before.overdueAt ?? before.alert?.dueAt);
-  const overdueAt = overdueS && Math.min(endedAt + overdueS, latestOverdueAt ?? Infinity);
-
   return {
     name,
     host: host.name,
@@ -41,8 +38,19 @@ export function historyAfter(
     runs: runs.slice(-KEPT_RUNS),
     olderFailures: failuresToKeep(olderRuns, endedAt),
     lastSuccess: isSuccess ? timing : before.lastSuccess,
-    overdueAt,
+    overdueAt: overdueAtAfter(before, overduePeriod(job, before.alert), endedAt, isSuccess),
   };
+}
+
+export function overdueAtAfter(
+  before: JobState,
+  overdueS: number | undefined,
+  endedAt: number,
+  isSuccess: boolean,
+): number | undefined {
+  // Only a success postpones the time. A file of 0.10.0 has only that of its alert.
+  const latestOverdueAt = isSuccess ? undefined : (before.overdueAt ?? before.alert?.dueAt);
+  return overdueS && Math.min(endedAt + overdueS, latestOverdueAt ?? Infinity);
 }
 
 /** Of too many, those that follow another most closely go, so that one bad day hides no other. */

@@ -16,7 +16,8 @@ export interface JobFlags {
   readonly name: string | undefined;
   readonly reportsAlways: boolean;
   readonly graceS: number;
-  readonly overdueS: number | undefined;
+  /** Undefined without `--overdue`, which leaves the alert its own period. */
+  readonly overdueS: number | "off" | undefined;
   readonly remindS?: number | undefined;
   /** The exit codes besides 0 that count as a success. */
   readonly okCodes?: readonly number[] | undefined;
@@ -68,6 +69,24 @@ export function monitoredJob(
       return ownName(uid, users(), env);
     },
   };
+}
+
+/** Returns a named job between its runs, when neither its flags nor its command are known. */
+export function idleJob(
+  name: string,
+  keys: JobKeys,
+  host: KnownHost,
+  { uid, env }: HostProcess,
+): MonitoredJob {
+  const flags = {
+    name,
+    reportsAlways: false,
+    graceS: 0,
+    overdueS: undefined,
+    kind: undefined,
+    to: undefined,
+  };
+  return { ...flags, ...keys, command: [], label: name, host, user: ownName(uid, users(), env) };
 }
 
 export function jobKeys(host: string, uid: number, identity: JobIdentity): JobKeys {

@@ -8,6 +8,7 @@ import { findHost, type KnownHost } from "./host.ts";
 import { jobKeys } from "./job.ts";
 import { JobMarks } from "./marks.ts";
 import { type JobSummary, type RunRecord, worstFirst } from "./problems.ts";
+import { isMuted } from "./rules.ts";
 import { liveRuns } from "./running.ts";
 import { allStateFiles, type JobState } from "./state.ts";
 
@@ -95,8 +96,11 @@ function listedJob(state: JobState, marks: JobMarks, now: number): ListedJob | n
   const succeededAt = lastSuccess?.endedAt ?? state.succeededAt ?? null;
   const isOverdue = overdueAt !== null && overdueAt <= now;
   const isFailing = failingSince !== null;
-  const isReportedFailure =
-    isFailing && (lastReport?.event === "failed" || reportedAt !== undefined);
+  const isMutedFailure = lastRunAt < (state.mutedUntil ?? 0);
+  const isReportable =
+    isFailing && (lastReport?.event === "failed" || reportedAt !== undefined || isMutedFailure);
+  const isUnwell = isOverdue || (isReportable && isExpectedWithin(IN_STATUS_FOR_S));
+  const mutedUntil = isMuted(state, now) ? (state.mutedUntil ?? null) : null;
   const ifNotFailing = succeededAt === null ? "unknown" : "ok";
   const firstHost = state.firstHost ?? host;
   return {
@@ -106,7 +110,8 @@ function listedJob(state: JobState, marks: JobMarks, now: number): ListedJob | n
     keyHost: state.keyHost ?? firstHost,
     database,
     state: isOverdue ? "overdue" : isFailing ? "failing" : ifNotFailing,
-    isInStatus: isOverdue || (isReportedFailure && isExpectedWithin(IN_STATUS_FOR_S)),
+    isInStatus: isUnwell && mutedUntil === null,
+    mutedUntil,
     succeededAt,
     tookS: lastSuccess?.durationS ?? null,
     failingSince,

@@ -33,8 +33,10 @@ export interface JobSummary {
   readonly name: string;
   readonly host: string;
   readonly state: (typeof STATES)[number];
-  /** Whether `status` names it, and so does not say "All is well". */
+  /** Whether `status` names it as a problem, and so does not say "All is well". */
   readonly isInStatus: boolean;
+  /** When its mute ends; null if it is not muted. */
+  readonly mutedUntil: number | null;
   readonly succeededAt: number | null;
   /** The duration of the last success. */
   readonly tookS: number | null;
@@ -68,10 +70,12 @@ interface JobWords extends Pick<JobSummary, "name" | "state"> {
   readonly ending: string;
   /** For the oldest run that has not ended: `running for 5h`. */
   readonly running: string;
+  /** How long its mute still lasts: `muted for 23h`. */
+  readonly muted: string;
 }
 
 export function jobWords(job: JobSummary, now: number): JobWords {
-  const { name, state, succeededAt, tookS, overdueAt, failingSince, runs } = job;
+  const { name, state, succeededAt, tookS, overdueAt, failingSince, runs, mutedUntil } = job;
   // `runs` can lack the present failures, and an earlier outage says nothing about them.
   const failure = runs.findLast(
     ({ result, endedAt }) => result === "failed" && endedAt >= (failingSince ?? Infinity),
@@ -90,6 +94,7 @@ export function jobWords(job: JobSummary, now: number): JobWords {
       .join(""),
     ending: failure === undefined ? "" : endingOf(failure),
     running: oldest === undefined ? "" : `running for ${lasting(oldest.startedAt, { now })}`,
+    muted: mutedUntil === null ? "" : `muted for ${ahead(mutedUntil, { now })}`,
   };
 }
 
@@ -118,6 +123,26 @@ export function jobProblems(jobs: readonly JobSummary[], now: number): Problem[]
       flaw: state === "overdue" ? "overdue job" : "failing job",
       why: `Job ${name} is ${state}: ${[running, ending, success].filter(Boolean).join("; ")}`,
       fixes: job === named.at(-1) ? [list] : [],
+    });
+  });
+}
+
+/** A mute is no problem, so this notice leaves the headline as it is. */
+export function mutedJobNotices(jobs: readonly JobSummary[], now: number): Problem[] {
+  const muted = worstFirst(jobs.filter(({ mutedUntil }) => mutedUntil !== null));
+  const named = muted.slice(0, MOST_NAMED);
+  const more = muted.length - named.length;
+
+  return named.map((job) => {
+    const { name, state, muted: duration } = jobWords(job, now);
+    const unmute = `outbox jobs unmute ${name.startsWith("-") ? "-- " : ""}${quoted(name)}`;
+    const isLastOfMany = job === named.at(-1) && more > 0;
+    const list = isLastOfMany ? [inShell(`List these and ${more} more`, "outbox jobs")] : [];
+    const isUnwell = state === "overdue" || state === "failing";
+    return problem({
+      ...NOTICE,
+      why: `Job ${name} is ${duration}${isUnwell ? `, and is ${state}` : ""}`,
+      fixes: [inShell("Unmute it", unmute), ...list],
     });
   });
 }

@@ -23,13 +23,23 @@ import { type DatabaseLocation, databaseOf } from "../app/database/databases.ts"
 import { createOptions } from "../app/database/open.ts";
 import { enqueueSettings } from "../app/database/settings.ts";
 import { ReservedKind } from "../app/direct/reserved_kind.ts";
-import { databaseHash, historyAfter } from "./history.ts";
+import { databaseHash, historyAfter, overdueAtAfter } from "./history.ts";
 import { type MonitoredJob, resultOf } from "./job.ts";
 import { JobMarks } from "./marks.ts";
+import { keptRecipient } from "./recipient.ts";
 import { JobRequests } from "./requests.ts";
-import { isDue, newAlert, reportOfFailure, reportOfSuccess } from "./rules.ts";
+import {
+  isDue,
+  isMuted,
+  newAlert,
+  overduePeriod,
+  periodOf,
+  recoveryOf,
+  reportOfFailure,
+  reportOfSuccess,
+} from "./rules.ts";
 import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "./state.ts";
-import { addressOf, type StoredState, withStoredMessages } from "./stored_state.ts";
+import { type StoredState, withStoredMessages } from "./stored_state.ts";
 
 /** Where the reports of a job are stored and sent. */
 export interface ReportRoute {
@@ -61,7 +71,7 @@ export async function findRoute(context: Context, recorder: RunRecorder): Promis
   const loaded = await enqueueSettings({ ...context, skipsSchedules: true });
   const database = databaseOf(context, loaded.settings);
   recorder.noteDatabase(database.path);
-  return { loaded, database, requests: new JobRequests(recorder.job, context, loaded.settings) };
+  return { loaded, database, requests: new JobRequests(recorder.job, context, loaded) };
 }
 
 /** @throws OutboxError if a report could not be stored, even if this run needs none */
@@ -74,8 +84,8 @@ export async function recordRun(
   try {
     const report = await recorder.enqueueMessages(entry, requests);
     if (report === undefined) await entry.checkWritable();
-    await new ReservedKind(database.path, requests.kind, context).learnFrom(entry);
-    return { loaded, kind: requests.kind, to: requests.to, report };
+    await new ReservedKind(database.path, requests.recipient.kind, context).learnFrom(entry);
+    return { loaded, ...requests.recipient, report };
   } finally {
     await entry.close();
   }
@@ -143,6 +153,7 @@ export class RunRecorder {
     this.known = state;
     state = await this.withoutUnsentAlert(entry, requests, state);
     const report = this.reportFor(state, fromDatabase);
+    const mutedRecovery = report === undefined ? this.mutedRecovery(state) : undefined;
 
     let stored: RecordedRun["report"];
     if (report !== undefined) {
@@ -166,7 +177,8 @@ export class RunRecorder {
     const succeededAt = this.result === "succeeded" ? context.clock.now() : state.succeededAt;
     if (lastReport !== undefined || alert !== undefined || this.found !== "missing") {
       const warns = this.result === "failed" || report !== undefined || alert !== undefined;
-      this.save({ succeededAt, lastReport, alert }, { warns });
+      const overdue = this.overdueTime(alert);
+      this.save({ succeededAt, lastReport, alert, mutedRecovery, ...overdue }, { warns });
     }
     if (report?.event === "failed" && !this.isFileWritable) marks.noteUnfiledReport(report);
     return stored;
@@ -214,6 +226,21 @@ export class RunRecorder {
     return reportOfFailure(this.job, state, this.isFileWritable && !isFileLost, now);
   }
 
+  /** Returns the recovery that must wait for the first success after a mute. */
+  private mutedRecovery(state: StoredState): JobReport | undefined {
+    const now = this.context.clock.now();
+    const isMutedSuccess = this.result === "succeeded" && isMuted(state, now);
+    return isMutedSuccess ? recoveryOf(state, now) : state.mutedRecovery;
+  }
+
+  /** A run without `--overdue` has noted the time by the file's alert, which may be stale. */
+  private overdueTime(alert: OverdueAlert | undefined): Pick<JobState, "overdueAt"> {
+    const { job, run, before } = this;
+    if (job.name === undefined || job.overdueS !== undefined) return {};
+    const isSuccess = this.result === "succeeded";
+    return { overdueAt: overdueAtAfter(before, alert && periodOf(alert), run.endedAt, isSuccess) };
+  }
+
   /** Arms, moves or disarms the overdue alert. Returns the alert that counts from now on. */
   private async updateAlert(
     entry: EnqueueStore,
@@ -221,9 +248,14 @@ export class RunRecorder {
     state: StoredState,
     report: JobReport | undefined,
   ): Promise<OverdueAlert | undefined> {
-    const { overdueS, alertKey } = this.job;
+    const { job, context } = this;
+    // The message of a sent alert outlives `--overdue off` and `jobs forget`, but the file knows.
+    const isInForce = state.mayHaveWaitingAlert || this.before.alert !== undefined;
+    const kept = isInForce && job.overdueS === undefined ? state.alert : undefined;
+    const overdueS = overduePeriod(job, kept);
     if (overdueS === undefined) {
-      if (state.mayHaveWaitingAlert) await entry.cancelByKey(alertKey);
+      if (state.mayHaveWaitingAlert && job.overdueS === "off")
+        await entry.cancelByKey(job.alertKey);
       return undefined;
     }
 
@@ -233,8 +265,8 @@ export class RunRecorder {
       isSuccess: this.result === "succeeded",
       failure: this.result === "failed" ? { endedAt, exitCode, signal } : undefined,
       report,
-      address: addressOf(requests.kind, requests.to),
-      now: this.context.clock.now(),
+      recipient: kept ? keptRecipient(kept, requests.recipient, context) : requests.recipient,
+      now: context.clock.now(),
     });
     if (alert !== undefined) await entry.enqueue([await requests.alert(alert)]);
     return alert ?? state.alert;

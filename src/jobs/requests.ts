@@ -4,31 +4,32 @@
  */
 import { inheritedOrigin } from "../core/origin.ts";
 import { type CheckedRequest, checkRequest, type EnqueueRequest } from "../core/request.ts";
-import { limitsFor, type Settings } from "../settings/settings.ts";
+import { limitsFor, type Settings, type SettingsReadResult } from "../settings/settings.ts";
 import type { JobRun } from "./process/run_job.ts";
 import type { Context } from "../app/context.ts";
 import type { ReportOptions } from "./report/wording.ts";
 import type { MonitoredJob } from "./job.ts";
-import type { JobReport, NewAlert } from "./state.ts";
+import { recipientOf } from "./recipient.ts";
+import { lastEventOf, recoveryOf } from "./rules.ts";
+import type { JobReport, NewAlert, Recipient } from "./state.ts";
 import type { StoredState } from "./stored_state.ts";
 
 /** With this dedup window, a message takes over its key without replacing an earlier message. */
 const NO_WINDOW_S = 0.000_001;
 
 export class JobRequests {
-  readonly kind: string;
-  readonly to: string;
+  /** That of the reports. An alert has its own. */
+  readonly recipient: Recipient;
   private readonly job: MonitoredJob;
   private readonly context: Context;
   private readonly settings: Settings;
 
   /** @throws OutboxError `data` if the job can have no valid message, even if this run needs none */
-  constructor(job: MonitoredJob, context: Context, settings: Settings) {
-    this.kind = job.kind ?? settings.defaults.kind ?? "note";
-    this.to = job.to ?? settings.defaults.to ?? "me";
+  constructor(job: MonitoredJob, context: Context, loaded: SettingsReadResult) {
+    this.recipient = recipientOf(job, loaded, context);
     this.job = job;
     this.context = context;
-    this.settings = settings;
+    this.settings = loaded.settings;
     this.checked({});
   }
 
@@ -37,21 +38,19 @@ export class JobRequests {
    * the previous report if that is still waiting, for which its window reaches just beyond it. A
    * refused report is the first of its ordering key, so it is replaced without any window.
    */
-  async report(
-    run: JobRun,
-    report: JobReport,
-    { lastReport: previous, isReportRefused }: StoredState,
-  ): Promise<CheckedRequest> {
+  async report(run: JobRun, report: JobReport, state: StoredState): Promise<CheckedRequest> {
     const { job } = this;
+    const previous = lastEventOf(state);
+    const upAt = report.event === "recovered" ? recoveryOf(state, report.at)?.at : undefined;
     const isReminder = report.event === "failed" && previous?.event === "failed";
     const replacesPrevious = isReminder && !job.reportsAlways;
     const windowS = replacesPrevious ? Math.abs(report.at - previous.at) + 5 : NO_WINDOW_S;
     return this.checked({
-      body: await this.reportBody(run, report, { isReminder }),
+      body: await this.reportBody(run, report, { isReminder, upAt }),
       ordering_key: job.reportKey,
       dedup_key: job.reportKey,
       on_duplicate: "replace",
-      ...(isReportRefused !== true && { dedup_window_seconds: windowS }),
+      ...(state.isReportRefused !== true && { dedup_window_seconds: windowS }),
     });
   }
 
@@ -72,8 +71,10 @@ export class JobRequests {
   async alert(alert: NewAlert): Promise<CheckedRequest> {
     const { alertBody } = await import("./report/overdue_wording.ts");
     const { job, context } = this;
-    const { dueAt, isOrdered } = alert;
+    const { dueAt, isOrdered, recipient } = alert;
     const request = this.checked({
+      kind: recipient.kind,
+      deliver_to: recipient.to,
       body: alertBody(job, alert, context.zone),
       ordering_key: isOrdered ? job.reportKey : null,
       dedup_key: job.alertKey,
@@ -86,10 +87,11 @@ export class JobRequests {
   private async reportBody(
     run: JobRun,
     report: JobReport,
-    options: Pick<ReportOptions, "isReminder" | "directCause">,
+    options: Pick<ReportOptions, "isReminder" | "directCause" | "upAt">,
   ): Promise<object> {
     const { reportBody } = await import("./report/wording.ts");
-    const { job, kind, context, settings } = this;
+    const { job, context, settings } = this;
+    const { kind } = this.recipient;
     const { payloadBytes } = limitsFor(settings, kind);
     return reportBody(job, run, report, { ...options, kind, payloadBytes, process: context });
   }
@@ -97,7 +99,8 @@ export class JobRequests {
   private checked(fields: Partial<EnqueueRequest>): CheckedRequest {
     const { env } = this.context;
     const inherited = { ...inheritedOrigin(env), traceparent: env["TRACEPARENT"] };
-    const request = { kind: this.kind, deliver_to: this.to, ...inherited, ...fields };
-    return checkRequest(request, limitsFor(this.settings, this.kind));
+    const { kind, to } = this.recipient;
+    const request = { kind, deliver_to: to, ...inherited, ...fields };
+    return checkRequest(request, limitsFor(this.settings, request.kind));
   }
 }

@@ -1,14 +1,32 @@
 /** Decides what a run reports, and what becomes of the overdue alert. These functions are pure. */
 import type { JobFlags } from "./job.ts";
-import type { FailedRun, JobReport, JobState, NewAlert, OverdueAlert } from "./state.ts";
+import { addressOf } from "./recipient.ts";
+import type { FailedRun, JobReport, JobState, NewAlert, OverdueAlert, Recipient } from "./state.ts";
 import type { StoredState } from "./stored_state.ts";
 
 const DEFAULT_REMIND_S = 3_600;
 /** A reminder may come this much early, so that an hourly job that ends a bit earlier gets one. */
 const REMINDER_SLACK_S = 120;
 
+/** A due time that was read from a server is converted to our clock, and so is not exact. */
+const CLOCK_SLACK_S = 1;
+
 /** An alert is armed this much later than asked, so that most successes can leave it alone. */
 const OVERDUE_FACTOR = 1.1;
+
+export function isMuted({ mutedUntil = 0 }: JobState, now: number): boolean {
+  return now < mutedUntil;
+}
+
+/** Returns the last report, or the recovery that has followed it during a mute. */
+export function lastEventOf(state: JobState): JobReport | undefined {
+  return unreportedRecovery(state) ?? state.lastReport;
+}
+
+function unreportedRecovery({ lastReport, mutedRecovery }: JobState): JobReport | undefined {
+  const isOutdated = mutedRecovery !== undefined && mutedRecovery.at <= (lastReport?.at ?? 0);
+  return isOutdated ? undefined : mutedRecovery;
+}
 
 /** @param isStateReliable false if the state file was lost or cannot be written */
 export function reportOfFailure(
@@ -17,16 +35,18 @@ export function reportOfFailure(
   isStateReliable: boolean,
   now: number,
 ): JobReport | undefined {
+  if (isMuted(state, now)) return undefined;
   const downSince = outageStart(state, now);
   const report = { event: "failed", at: now, down_since: downSince } as const;
   if (flags.reportsAlways || !isStateReliable) return report;
 
   // After a sleep, a runner may yet postpone an untried alert, so that does not use up the grace.
   const graceSince = state.untriedAlertId === undefined ? downSince : (state.failingSince ?? now);
-  const isQuiet =
-    state.lastReport?.event === "failed"
-      ? isWithin(timeBetweenReminders(flags), state.lastReport.at, now)
-      : isWithin(flags.graceS, graceSince, now);
+  const last = lastEventOf(state);
+  if (last?.event !== "failed") return isWithin(flags.graceS, graceSince, now) ? undefined : report;
+
+  const isFirstAfterMute = last.at < (state.mutedUntil ?? 0);
+  const isQuiet = !isFirstAfterMute && isWithin(timeBetweenReminders(flags), last.at, now);
   return isQuiet ? undefined : report;
 }
 
@@ -40,17 +60,24 @@ export function reportOfSuccess(
   state: JobState,
   now: number,
 ): JobReport | undefined {
-  const wasReportedDown = state.lastReport?.event === "failed" || isDue(state.alert, now);
-  if (wasReportedDown) return { event: "recovered", at: now, down_since: outageStart(state, now) };
+  if (isMuted(state, now)) return undefined;
+  const recovery = recoveryOf(state, now);
+  if (recovery !== undefined) return { ...recovery, at: now };
   return reportsAlways ? { event: "succeeded", at: now, down_since: null } : undefined;
 }
 
+/** Returns the recovery that a success has to report, with the time at which the outage ended. */
+export function recoveryOf(state: JobState, now: number): JobReport | undefined {
+  const isDown = lastEventOf(state)?.event === "failed" || isDue(state.alert, now);
+  if (!isDown) return unreportedRecovery(state);
+  return { event: "recovered", at: now, down_since: outageStart(state, now) };
+}
+
 /** An outage begins with the first failure, or with the last success if the job was overdue first. */
-function outageStart(
-  { lastReport, failingSince, alert, succeededAt }: JobState,
-  now: number,
-): number {
-  if (lastReport?.event === "failed") return lastReport.down_since ?? lastReport.at;
+function outageStart(state: JobState, now: number): number {
+  const { failingSince, alert, succeededAt } = state;
+  const last = lastEventOf(state);
+  if (last?.event === "failed") return last.down_since ?? last.at;
 
   const failedAt = failingSince ?? now;
   if (alert !== undefined && isDue(alert, failedAt))
@@ -67,14 +94,40 @@ export function isDue(alert: OverdueAlert | undefined, now: number): boolean {
   return alert !== undefined && alert.dueAt <= now;
 }
 
+/** Returns the `--overdue` of an alert. The oldest releases did not store it. */
+export function periodOf({ overdueS, dueAt, armedAt }: OverdueAlert): number {
+  return overdueS ?? Math.max(1, Math.round((dueAt - armedAt) / OVERDUE_FACTOR));
+}
+
+/** Returns the period that counts for a run: that of its flag, or else that of the job's alert. */
+export function overduePeriod(
+  { overdueS }: JobFlags,
+  alert: OverdueAlert | undefined,
+): number | undefined {
+  return overdueS === "off" ? undefined : (overdueS ?? (alert && periodOf(alert)));
+}
+
+/** A run ends this long before its alert is armed, at most. */
+const ARMED_WITHIN_S = 60;
+
+/** Returns when an alert is due under the job's present mute; undefined if it keeps its time. */
+export function dueAfterMute(alert: OverdueAlert, state: JobState): number | undefined {
+  const { overdueAt, mutedUntil = 0 } = state;
+  const lateS = periodOf(alert) * (OVERDUE_FACTOR - 1);
+  const dueAt = Math.max(mutedUntil, overdueAt === undefined ? alert.dueAt : overdueAt + lateS);
+  const isInPlace =
+    mutedUntil - CLOCK_SLACK_S <= alert.dueAt && alert.dueAt <= dueAt + ARMED_WITHIN_S;
+  return isInPlace ? undefined : dueAt;
+}
+
 interface RunFacts {
   readonly isSuccess: boolean;
   /** Undefined if this run has succeeded, or was cut short. */
   readonly failure: FailedRun | undefined;
   /** What this run has reported. */
   readonly report: JobReport | undefined;
-  /** Where this run would send the alert, as in `OverdueAlert`. */
-  readonly address: string;
+  /** Where this run would send the alert. */
+  readonly recipient: Recipient;
   readonly now: number;
 }
 
@@ -94,15 +147,17 @@ export function newAlert(
   run: RunFacts,
 ): NewAlert | undefined {
   const { alert, lastReport, mayHaveWaitingReport } = state;
-  const { isSuccess, report, address, now } = run;
+  const { isSuccess, report, recipient, now } = run;
+  const address = addressOf(recipient);
   const failure = isSuccess ? undefined : (namedFailure(state, now) ?? run.failure);
 
   // A failure drops a key that is no longer needed, so that a report after --grace finds none.
   const followsRecovery = (report ?? lastReport)?.event === "recovered";
   const isOrdered = followsRecovery && (failure === undefined || mayHaveWaitingReport);
 
-  const dueAt = now + overdueS * OVERDUE_FACTOR;
-  const fresh = { armedAt: now, dueAt, isOrdered, address, overdueS, failure };
+  const muteEnd = isMuted(state, now) ? (state.mutedUntil ?? 0) : 0;
+  const dueAt = Math.max(now + overdueS * OVERDUE_FACTOR, muteEnd);
+  const fresh = { armedAt: now, dueAt, isOrdered, address, recipient, overdueS, failure };
   if (alert === undefined) return fresh;
 
   const isTooEarly = isSuccess && alert.dueAt < now + overdueS;
@@ -116,8 +171,11 @@ export function newAlert(
   const blocksReport = alert.isOrdered && report !== undefined;
   const hasOtherContent = alert.failure !== failure || alert.address !== address;
   const isOutdated = blocksReport || alert.isOrdered !== isOrdered || hasOtherContent;
-  if (!isOutdated) return undefined;
-  return { ...alert, isOrdered, address, overdueS: alert.overdueS ?? overdueS, failure };
+  const endsInMute = alert.dueAt < muteEnd - CLOCK_SLACK_S;
+  if (!isOutdated && !endsInMute) return undefined;
+
+  const content = { isOrdered, address, recipient, overdueS: alert.overdueS ?? overdueS, failure };
+  return { ...alert, ...content, dueAt: Math.max(alert.dueAt, muteEnd) };
 }
 
 /** Returns the failure that the alert names, unless a success has since missed the database. */

@@ -3,6 +3,7 @@
  * name gets its file at its first failure or message. Times are epoch seconds by this host's clock.
  */
 import * as v from "valibot";
+import { shownDestination } from "../core/destination.ts";
 import { refusedCode } from "../core/errors.ts";
 import type { RunRecord } from "./problems.ts";
 import { fileError } from "../platform/files.ts";
@@ -18,6 +19,10 @@ export interface JobState extends JobHistory {
   readonly succeededAt?: number | undefined;
   readonly lastReport?: JobReport | undefined;
   readonly alert?: OverdueAlert | undefined;
+  /** When its latest mute ends or has ended. */
+  readonly mutedUntil?: number | undefined;
+  /** Set while a mute has kept the end of a reported outage from being reported. */
+  readonly mutedRecovery?: JobReport | undefined;
   /** The host name in the keys of its messages, if that is not the first name. See `findJob`. */
   readonly keyHost?: string | undefined;
 }
@@ -37,7 +42,7 @@ export interface JobHistory {
   readonly olderFailures?: readonly RunRecord[] | undefined;
   /** It stays after its run has left `runs`. */
   readonly lastSuccess?: Pick<RunRecord, "endedAt" | "durationS"> | undefined;
-  /** When the time of `--overdue` runs out; undefined if the last run had no such flag. */
+  /** When the time of `--overdue` runs out; undefined if the job has no such time. */
   readonly overdueAt?: number | undefined;
 }
 
@@ -56,14 +61,24 @@ export interface OverdueAlert {
   readonly isOrdered: boolean;
   /** A hash of its kind and destination. */
   readonly address: string;
+  /** The file lacks this if the destination is a URL, and so do the files of older releases. */
+  readonly recipient?: Recipient | undefined;
   /** The `--overdue` that gave it its time. The files of 0.11.0 and 0.10.0 lack it. */
   readonly overdueS?: number | undefined;
   /** The run that it names, if one has failed since the last success. */
   readonly failure?: FailedRun | undefined;
 }
 
+export interface Recipient {
+  readonly kind: string;
+  readonly to: string;
+}
+
 export interface NewAlert extends OverdueAlert {
   readonly overdueS: number;
+  readonly recipient: Recipient;
+  /** Set if only a mute changes it, so that its message is younger than `armedAt`. */
+  readonly isMoved?: true;
 }
 
 export type FailedRun = Pick<RunRecord, "endedAt" | "exitCode" | "signal">;
@@ -106,10 +121,13 @@ function stateSchema(): v.GenericSchema<JobState> {
         dueAt: time,
         isOrdered: v.boolean(),
         address: v.string(),
+        recipient: v.optional(v.object({ kind: v.string(), to: v.string() })),
         overdueS: v.optional(time),
         failure: v.optional(v.object({ endedAt: time, ...ending })),
       }),
     ),
+    mutedUntil: v.optional(time),
+    mutedRecovery: v.optional(reportSchema()),
     keyHost: v.optional(v.string()),
     name: v.optional(v.string()),
     host: v.optional(v.string()),
@@ -142,6 +160,16 @@ export function allStateFiles(host: HostProcess): readonly JobStateFile[] {
   }
 }
 
+const UNWRITABLE = "every failure is reported until it is writable, or XDG_STATE_HOME is changed";
+
+/** A URL can be a secret, which must not outlive the messages that were sent to it. */
+function withoutUrl(state: JobState): JobState {
+  const { alert } = state;
+  const to = alert?.recipient?.to ?? "";
+  if (alert === undefined || shownDestination(to) === to) return state;
+  return { ...state, alert: { ...alert, recipient: undefined } };
+}
+
 export class JobStateFile {
   readonly id: string;
   readonly path: string;
@@ -159,11 +187,11 @@ export class JobStateFile {
 
   /**
    * The file is not synced, because its loss only repeats a report and shortens the list of runs.
+   * @param hint what the error adds if the file cannot be written
    * @throws OutboxError
    */
-  write(state: JobState): void {
-    const hint = "every failure is reported until it is writable, or XDG_STATE_HOME is changed";
-    writeStateFile(this.path, state, this.host, hint);
+  write(state: JobState, hint: string = UNWRITABLE): void {
+    writeStateFile(this.path, withoutUrl(state), this.host, hint);
   }
 
   /** @throws OutboxError */

@@ -12,6 +12,7 @@ import {
   damagedJobProblems,
   jobProblems,
   type JobSummary,
+  mutedJobNotices,
   unlistedJobsProblem,
 } from "./problems.ts";
 import { jobsDirectory } from "./state.ts";
@@ -50,8 +51,14 @@ export async function withJobs<Status extends StatusReport>(
     }),
   );
 
-  const found = jobProblems([...jobsBySource.values()].flat(), context.clock.now());
-  return { ...status, jobsBySource, jobProblems: [...found, ...damagedJobProblems(damaged)] };
+  const shown = [...jobsBySource.values()].flat();
+  const now = context.clock.now();
+  const found = [
+    ...jobProblems(shown, now),
+    ...damagedJobProblems(damaged),
+    ...mutedJobNotices(shown, now),
+  ];
+  return { ...status, jobsBySource, jobProblems: found };
 }
 
 /** A user has no jobs below another user's closed directory, or below a HOME of `/dev/null`. */

@@ -4,11 +4,11 @@
  */
 import { rawBody } from "../core/envelope.ts";
 import { POSTPONED } from "../core/stored_text.ts";
-import { sha256 } from "../platform/hash.ts";
 import type { EnqueueStore, KeyedMessage } from "../store/entry.ts";
 import { waitsAfterRefusal } from "../store/refused_reports.ts";
 import type { HostProcess } from "../app/context.ts";
-import type { MonitoredJob } from "./job.ts";
+import type { JobFlags, JobKeys } from "./job.ts";
+import { addressOf } from "./recipient.ts";
 import { type FailedRun, type JobState, type OverdueAlert, parseReport } from "./state.ts";
 
 export interface StoredState extends JobState {
@@ -24,7 +24,7 @@ export interface StoredState extends JobState {
 
 export async function withStoredMessages(
   fromFile: JobState,
-  job: MonitoredJob,
+  job: JobKeys & Pick<JobFlags, "name">,
   entry: EnqueueStore,
   { clock }: HostProcess,
 ): Promise<StoredState> {
@@ -45,7 +45,7 @@ export async function withStoredMessages(
     : purgedAlert;
   const isWaiting = isUnfinished(alertMessage);
 
-  // A sent alert keeps its key if a run without --overdue has reported the recovery.
+  // A sent alert keeps its key if a run with --overdue off has reported the recovery.
   const reportedSuccessAt = lastReport?.event === "failed" ? undefined : lastReport?.at;
   const succeededAt = fromFile.succeededAt ?? reportedSuccessAt;
   const upAt = Math.max(succeededAt ?? 0, reportedSuccessAt ?? 0);
@@ -82,13 +82,15 @@ function alertIn(message: KeyedMessage, aheadS: number): OverdueAlert | undefine
   // An attempt moves `next_attempt_at`, and `outbox retry` can send the alert before its time.
   const dueBy = (isUntried(message) ? message.next_attempt_at : message.updated_at) - aheadS;
   const body = bodyOf(message);
+  const recipient = { kind, to: deliver_to };
   const isPostponed = message.reason_summary === POSTPONED;
   const plannedAt = isPostponed ? Infinity : Number(body["at"]) || Infinity;
   return {
-    armedAt: message.created_at - aheadS,
+    armedAt: Number(body["armed_at"]) || message.created_at - aheadS,
     dueAt: Math.min(plannedAt, dueBy),
     isOrdered: message.ordering_key !== null,
-    address: addressOf(kind, deliver_to),
+    address: addressOf(recipient),
+    recipient,
     overdueS: Number(body["overdue_s"]) || undefined,
     failure: failureIn(body),
   };
@@ -102,11 +104,6 @@ function failureIn(body: Readonly<Record<string, unknown>>): FailedRun | undefin
     exitCode: typeof exit_code === "number" ? exit_code : null,
     signal: typeof signal === "string" ? signal : null,
   };
-}
-
-/** A destination can be a secret URL, so the state file gets only a hash. */
-export function addressOf(kind: string, destination: string): string {
-  return sha256(JSON.stringify([kind, destination])).slice(0, 16);
 }
 
 function bodyOf({ payload }: KeyedMessage): Readonly<Record<string, unknown>> {

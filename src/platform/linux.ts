@@ -262,37 +262,18 @@ export function inheritedDescriptors(): readonly number[] {
 /** Room for what outbox opens before it starts the command, such as the pipes of a job's output. */
 const OPENED_BEFORE_COMMAND = 16;
 
-/** Returns the command line of a process, with one character for each byte. */
-export function rawArguments(pid: string = "self"): readonly string[] | null {
-  const line = orNull(() => nodeFs().readFileSync(`/proc/${pid}/cmdline`, "latin1"));
+/** Returns the command line of this process, with one character for each byte. */
+export function rawArguments(): readonly string[] | null {
+  const line = orNull(() => nodeFs().readFileSync("/proc/self/cmdline", "latin1"));
   return line?.split("\0").slice(0, -1) ?? null;
 }
 
-/** Returns the ID of a process's parent, which is 0 if that is outside the PID namespace. */
-export function parentOf(pid: string): string | null {
-  return statOf(pid)?.[1] ?? null;
-}
-
 /**
- * Returns what a process has as stdin. Both ends of a pipe have the same name.
+ * Returns what this process has as stdin.
  * @example "pipe:[5150]"
  */
-export function stdinOf(pid: string): string | null {
-  return linkIn(`/proc/${pid}/fd/0`);
-}
-
-/**
- * Whether it is certain that a process does not have a file or pipe open.
- * @param name as `stdinOf` returns it
- */
-export function lacksOpenFile(pid: string, name: string): boolean {
-  const descriptors = orNull(() => nodeFs().readdirSync(`/proc/${pid}/fd`)) ?? [];
-  const isAnother = (descriptor: string): boolean => {
-    const target = linkIn(`/proc/${pid}/fd/${descriptor}`);
-    return target !== null && target !== name;
-  };
-  // A process that has ended has no descriptors.
-  return descriptors.length > 0 && descriptors.every(isAnother);
+export function stdinName(): string | null {
+  return linkIn(`${DESCRIPTORS}/0`);
 }
 
 /**

@@ -180,6 +180,7 @@ const MAY_LOOK_LIKE_OPTION: readonly (Placeholder | null)[] = [
   "kind",
   "text",
   "title",
+  "slack_summary",
   "dedup_key",
   "correlation_id",
 ];

@@ -211,6 +211,16 @@ export function absolute(path: string, place: Pick<SettingsContext, "directory" 
   return normal(expanded(path, place));
 }
 
+/** Returns an absolute path in the form that still works if the settings or the home are moved. */
+export function portablePath(
+  path: string,
+  { directory, home }: Pick<SettingsContext, "directory" | "home">,
+): string {
+  const name = path.slice(path.lastIndexOf("/") + 1);
+  if (path === joined(directory, name)) return `./${name}`;
+  return path.startsWith(`${home}/`) ? `~${path.slice(home.length)}` : path;
+}
+
 /**
  * Like `absolute`, but leaves `..` to the system. After a link, `..` leads elsewhere than the text
  * suggests.

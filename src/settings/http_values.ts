@@ -2,6 +2,7 @@
  * Finds the secrets and placeholders in the values of an `http` section. No message quotes a value,
  * because it may be a secret.
  */
+import type { TextLimit } from "../core/cut.ts";
 import {
   describeVariables,
   type HttpEndpoint,
@@ -16,7 +17,6 @@ import {
   type MessageField,
   type TextTemplatePart,
   type Piece,
-  type TextLimit,
 } from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
 import { PLACEHOLDERS } from "../core/template.ts";

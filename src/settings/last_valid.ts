@@ -1,14 +1,16 @@
 /**
- * What is remembered of valid settings, so that a later typo loses no message: their `defaults`,
- * and hashes of their databases. A connection URL can hold a password, so the value itself is taken
- * from the broken file, which must still have it anyway.
+ * What is remembered of valid settings, so that a later typo loses or misroutes no message: their
+ * `defaults`, the routes that `--to` selects, and hashes of their databases. A connection URL can
+ * hold a password, so the value itself is taken from the broken file, which must still have it.
  */
 import { sha256 } from "../platform/hash.ts";
 import { type Entry, entriesIn, mayMean, mayNameDatabase } from "./entries.ts";
+import { isNamedRoute } from "./named_routes.ts";
 import type { Settings } from "./settings.ts";
 
 export interface LastValid {
   readonly defaults: Settings["defaults"];
+  readonly namedRoutes: readonly string[];
   /** The hash of `database` as it is written; null if it is not set. */
   readonly database: string | null;
   readonly sources: Readonly<Record<string, string>>;
@@ -17,13 +19,16 @@ export interface LastValid {
 }
 
 /** @throws SyntaxError if only the `yaml` package can read the text */
-export function lastValidOf(text: string, { defaults }: Settings): LastValid {
+export function lastValidOf(text: string, settings: Settings): LastValid {
   const { database, sources } = Object(Bun.YAML.parse(text)) as {
     database?: string | null;
     sources?: Record<string, string> | null;
   };
   return {
-    defaults,
+    defaults: settings.defaults,
+    namedRoutes: [...settings.dispatch.routes.keys()].filter((name) =>
+      isNamedRoute(settings, name),
+    ),
     database: database == null ? null : sha256(database),
     sources: Object.fromEntries(
       Object.entries(sources ?? {}).map(([name, value]) => [name, sha256(value)]),

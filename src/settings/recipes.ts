@@ -90,12 +90,14 @@ max_title: 250`,
     ],
     limit: { name: "pace", value: 1_000 },
     warning: read.slackWarning,
-    // Slack parses the outer text as markup, so the title must stay out of it. `mrkdwn: false` is
-    // documented to turn off formatting, but not mentions such as <!channel>.
+    // A phone's notification shows only the outer text. Slack parses that for mentions even with
+    // `mrkdwn: false`, so it must be escaped, and would fetch a preview of each URL in it.
     http: (file) => `url: { file: ${file("url")} }
 body:
-  text: "{kind}"
+  text: "{slack_summary}"
   blocks: [{ type: section, text: { type: plain_text, text: "[{title}] {text}" } }]
+  unfurl_links: false
+  unfurl_media: false
 max_text: 3000
 max_title: 250
 permanent_statuses: []   # an archived channel is answered with 410`,

@@ -1,12 +1,13 @@
 /** Decides what a recipe changes in the settings, so that all other routes behave as before. */
 import { isDeepStrictEqual } from "node:util";
+import { DEFAULT_ADDRESS } from "../core/built_in_kinds.ts";
 import { type SettingChange, changedText, missingIn, parsed, writtenAt } from "./changes.ts";
 import { decode } from "./contents.ts";
 import type { SettingsFile } from "./file.ts";
 import { explain } from "./mistakes.ts";
 import { type RecipeLimit, limitText, OUTAGE_SETTINGS, type Recipe } from "./recipes.ts";
 import { hasOwnTransport, hasTransport, type RoutePolicy, type Settings } from "./settings.ts";
-import { ALERT_EVENTS, DEFAULTS, hasExampleRoute } from "./skeleton.ts";
+import { ALERT_EVENTS, hasExampleRoute } from "./skeleton.ts";
 
 export interface RouteEdit {
   readonly recipe: Recipe;
@@ -84,7 +85,7 @@ function withLimitedRoute(
   const limits = changedLimits(settings, edit, recipeLimit);
   const kept = kind === null ? limits.flatMap(({ name }) => keeping(name, settings, file)) : [];
   const changes = missingIn(file, [
-    ...Object.entries(kind === null ? DEFAULTS : {})
+    ...Object.entries(kind === null ? DEFAULT_ADDRESS : {})
       .filter(([name]) => isUnset("defaults", name))
       .map(([name, yaml]) => ({ path: ["defaults", name], yaml })),
     ...limits.map((limit) => ({ path: [...section, limit.name], yaml: limitText(limit) })),
@@ -138,10 +139,10 @@ function firstAlerts(original: OriginalSettings, kind: string | null): SettingCh
   const isUnset = (name: string): boolean => writtenAt(file, ["alerts", name]) === null;
   const hasOwnEvents = !isUnset("on") && !isDeepStrictEqual(settings.alerts.on, ALERT_EVENTS);
 
-  const to = settings.defaults.to ?? DEFAULTS.to;
+  const to = settings.defaults.to ?? DEFAULT_ADDRESS.to;
   const destination = {
     path: ["alerts", "to"],
-    yaml: to === DEFAULTS.to ? to : JSON.stringify(to),
+    yaml: to === DEFAULT_ADDRESS.to ? to : JSON.stringify(to),
   };
   const allEvents = { path: ["alerts", "on"], yaml: "[dead_letter, expired, runner_error]" };
   return [...(isUnset("to") ? [destination] : []), ...(hasOwnEvents ? [] : [allEvents])];

@@ -62,14 +62,15 @@ export function salvage(
     routes: new Map([...routes].map(([kind, policy]) => [kind, policy && raised(policy)])),
   };
 
+  const last = recall(file);
   const { defaults, limits } = settings;
   const salvaged = {
     ...reading,
     file,
+    lastNamedRoutes: last?.namedRoutes,
     settings: { ...reading.settings, defaults, limits, dispatch },
   };
 
-  const last = recall(file);
   const valid = last && stillValid(last, entries);
   return valid === null ? salvaged : filledIn(salvaged, examine(JSON.stringify(valid), place));
 }

@@ -3,6 +3,7 @@
  * works at once, so the first message arrives before anybody has read the file. Values that are not
  * in `IN_FORCE` or given by the caller are commented out.
  */
+import { DEFAULT_ADDRESS } from "../core/built_in_kinds.ts";
 import { fill } from "../core/text.ts";
 import { type Setting, SETTINGS } from "./reference.ts";
 import type { RoutePolicy } from "./settings.ts";
@@ -18,9 +19,6 @@ const HEAD = `# outbox settings. Commented-out settings show the default or an e
 
 /** The file to which the example command appends messages, as a user would write its path. */
 export const MESSAGES = "~/messages.txt";
-
-/** The section `defaults` that `init` writes. */
-export const DEFAULTS = { kind: "note", to: "me" } as const;
 
 /** The list `alerts.on` that `init` writes. */
 export const ALERT_EVENTS = ["dead_letter", "expired"] as const;
@@ -38,14 +36,14 @@ export function hasExampleRoute(route: RoutePolicy | null): boolean {
  * call, so that concurrent deliveries do not interleave.
  */
 const IN_FORCE: ReadonlyMap<string, string> = new Map([
-  ["defaults.kind", DEFAULTS.kind],
-  ["defaults.to", DEFAULTS.to],
+  ["defaults.kind", DEFAULT_ADDRESS.kind],
+  ["defaults.to", DEFAULT_ADDRESS.to],
   ["dispatch.notify_template", `[sh, -c, "${EXAMPLE_SCRIPT}"]`],
   ["dispatch.stdin", "text"],
   // A workstation may be offline for a weekend.
   ["dispatch.retry_for", "3d"],
   ["dispatch.catch_up", "true"],
-  ["alerts.to", DEFAULTS.to],
+  ["alerts.to", DEFAULT_ADDRESS.to],
   ["alerts.on", `[${ALERT_EVENTS.join(", ")}]`],
 ]);
 

@@ -12,7 +12,7 @@ import {
   RATE_PATTERN,
 } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import type { TextLimit } from "../core/http_text.ts";
+import type { TextLimit } from "../core/cut.ts";
 import { destinationProblem, kindProblem } from "../core/request.ts";
 import {
   escapeControls,

@@ -126,7 +126,7 @@ export interface ShownJob {
   /** Of its latest runs, the oldest first: `✓✓✗`. */
   readonly marks: string;
   readonly results: readonly ("succeeded" | "failed" | "cut_short")[];
-  /** `exit 23`, `running for 5h`. */
+  /** `exit 23`, `running for 5h`, `muted for 23h`. */
   readonly ending: string;
 }
 

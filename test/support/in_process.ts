@@ -36,9 +36,10 @@ export async function inProcess(
 }
 
 export function ioIn(
-  { cwd, env, stdin = "", terminal, clock = hostClock, stop, onOut }: Surroundings,
+  { cwd, env, stdin, terminal, clock = hostClock, stop, onOut }: Surroundings,
   written = { stdout: "", stderr: "" },
 ): Io {
+  let unread = Buffer.from(stdin ?? "");
   return {
     env,
     cwd,
@@ -52,7 +53,13 @@ export function ioIn(
       onOut?.(text);
     },
     err: (line) => void (written.stderr += `${line.toWellFormed()}\n`),
-    stdin: () => new Blob([stdin]).stream(),
+    stdin: () => new Blob([stdin ?? ""]).stream(),
+    readStdin: (buffer, offset) => {
+      const length = unread.copy(buffer, offset);
+      unread = unread.subarray(length);
+      return length;
+    },
+    stdinType: () => (stdin === undefined ? "device" : "pipe"),
     terminal: () => ({
       stdout: false,
       stderr: false,

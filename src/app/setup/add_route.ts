@@ -1,6 +1,7 @@
 /** `config route`: writes the recipe of a service into the settings, and its secrets into files. */
 import { readFileSync, realpathSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { dirname } from "node:path";
+import { DEFAULT_ADDRESS } from "../../core/built_in_kinds.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { checkRequest, DEFAULT_LIMITS } from "../../core/request.ts";
@@ -14,6 +15,7 @@ import {
   namedFile,
   openSource,
   placeOf,
+  portablePath,
   userFile,
 } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
@@ -28,7 +30,7 @@ import {
   withRoute,
 } from "../../settings/route_edit.ts";
 import type { SettingsReadResult } from "../../settings/settings.ts";
-import { DEFAULTS, skeleton } from "../../settings/skeleton.ts";
+import { skeleton } from "../../settings/skeleton.ts";
 import type { Context } from "../context.ts";
 import { keepOutOfGit } from "./gitignore.ts";
 import { lossWarnings, recipeWarnings } from "./route_warnings.ts";
@@ -68,7 +70,7 @@ export type RouteResult = {
 
 export async function addRoute(context: Context, options: RouteOptions): Promise<RouteResult> {
   const { recipe, kind, force } = options;
-  if (kind !== null) checkRequest({ kind, deliver_to: DEFAULTS.to }, DEFAULT_LIMITS);
+  if (kind !== null) checkRequest({ kind, deliver_to: DEFAULT_ADDRESS.to }, DEFAULT_LIMITS);
 
   // Refuse before asking for secrets, so that nobody types them in vain. If the route already goes
   // to this service, the command may be a harmless repeat, which only the values can show.
@@ -214,11 +216,8 @@ function refuseReplacing({ file, settings }: Opened, { kind, force }: RouteOptio
   );
 }
 
-/** Returns a path as YAML, in the form that still works if the settings or the home are moved. */
+/** Returns the path of a secret file as YAML. */
 function pathText(path: string, { source: { place } }: Opened): string {
-  const name = basename(path);
-  if (path === join(place.directory, name))
-    return /^[\w.-]+$/.test(name) ? name : JSON.stringify(name);
-  const isInHome = path.startsWith(`${place.home}/`);
-  return JSON.stringify(isInHome ? `~${path.slice(place.home.length)}` : path);
+  const text = portablePath(path, place).replace(/^\.\//, "");
+  return /^[\w.-]+$/.test(text) ? text : JSON.stringify(text);
 }

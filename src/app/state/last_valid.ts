@@ -11,6 +11,9 @@ import { readTrusted } from "../../settings/trust.ts";
 import type { Context } from "../context.ts";
 import { writeStateFile } from "./files.ts";
 
+/** Raise it with each new field, so that the next run rewrites the file. */
+const FORMAT = 2;
+
 /** Does nothing if the settings are invalid. */
 export async function rememberSettings(context: Context): Promise<void> {
   const reading = await readSettings({ ...context, skipsSchedules: true });
@@ -24,7 +27,7 @@ export async function rememberSettings(context: Context): Promise<void> {
 export function remember(context: Context, { file, text, settings }: Loaded): void {
   if (file === null || text === null) return;
   const path = pathFor(file, context);
-  const version = checksum(text);
+  const version = `${FORMAT}.${checksum(text)}`;
   if (read(path, context).startsWith(`{"version":"${version}"`)) return;
   orNull(() => writeStateFile(path, { version, ...lastValidOf(text, settings) }, context));
 }
@@ -32,6 +35,7 @@ export function remember(context: Context, { file, text, settings }: Loaded): vo
 export function recall(context: Context, file: string): LastValid | null {
   const schema = v.object({
     defaults: v.record(v.string(), v.string()),
+    namedRoutes: v.optional(v.array(v.string()), []),
     database: v.nullable(v.string()),
     sources: v.record(v.string(), v.string()),
     lookalikes: v.array(v.string()),

@@ -14,6 +14,8 @@ export interface Args {
   list(flag: string): readonly string[];
   /** Whether a `boolean` flag was given. */
   on(flag: string): boolean;
+  /** The positional argument that stands right after the value of a flag, if there is one. */
+  wordAfter(flag: string): string | undefined;
   /** Whether the command defines the flag. */
   takes(flag: string): boolean;
 }
@@ -27,12 +29,14 @@ export interface CheckedLine {
   /** The flags in `rawArgs`. citty gets only these, because each definition adds start-up time. */
   readonly given: Readonly<Record<string, Flag>>;
   readonly rest: readonly string[];
+  /** What `Args.wordAfter` returns, by the name of the flag. */
+  readonly wordsAfter: ReadonlyMap<string, string>;
 }
 
 /** Wraps the values that citty has parsed from the line. */
 export function argsOf(
   parsed: { readonly _: string[] },
-  { rawArgs, flags, rest }: CheckedLine,
+  { rawArgs, flags, rest, wordsAfter }: CheckedLine,
 ): Args {
   // The copy drops citty's proxy, which tries other spellings of an absent flag.
   const values: Readonly<Record<string, unknown>> = { ...parsed };
@@ -47,6 +51,7 @@ export function argsOf(
     rest,
     text: (name) => values[defined(name, "string")] as string | undefined,
     on: (name) => values[defined(name, "boolean")] === true,
+    wordAfter: (name) => wordsAfter.get(defined(name, "string")),
     takes: (name) => name in flags,
     // citty keeps only the last value of a repeated flag.
     list: (name) => {

@@ -73,15 +73,23 @@ function parseCommand(command: Command, argv: readonly string[], given: Given): 
   let rest: readonly string[] | null = null;
   /** Whether `--` was read. After it, no word is a flag. */
   let isLiteral = false;
+  const wordsAfter = new Map<string, string>();
   for (let at = 0; at < argv.length; at++) {
     const word = argv[at] ?? "";
-    if (isLiteral || !isOption(word) || isNegativeDestination(word, command)) words.push(word);
+    // The -h of `send df -h failed` must not print our help and exit 0.
+    const isWithinText = word === "-h" && takesText(command) && words.length > 0;
+
+    if (isLiteral || isPositional(word, command)) words.push(word);
     else if (word === "--" && command.rest !== undefined) {
       rest = argv.slice(at + 1);
       break;
     } else if (word === "--") isLiteral = true;
-    else if (isHelp(word)) return { what: "help", command };
-    else at += readFlag(argv, at, { flags, command: command.name, given });
+    else if (isHelp(word) && !isWithinText) return { what: "help", command };
+    else {
+      at += readFlag(argv, at, { flags, command: command.name, given });
+      const next = argv[at + 1];
+      if (next !== undefined && isPositional(next, command)) wordsAfter.set(flagName(word), next);
+    }
 
     // Without its `--`, the -h of `exec df -h` would print our help and exit 0.
     const hasStrayWord = words.length > 0 && command.words.length === 0;
@@ -90,11 +98,13 @@ function parseCommand(command: Command, argv: readonly string[], given: Given): 
 
   checkRest(rest, command);
   checkWords(words, command);
+  if (takesText(command) && !isLiteral) refuseDash(words);
   checkExclusions(given, [["db", "source"], ...(command.excludes ?? [])]);
 
   const rawArgs = [...[...given.values()].flat(), "--", ...words];
   const used = Object.fromEntries(Object.entries(flags).filter(([name]) => given.has(name)));
-  return { what: "run", command, line: { rawArgs, flags, given: used, rest: rest ?? [] } };
+  const line = { rawArgs, flags, given: used, rest: rest ?? [], wordsAfter };
+  return { what: "run", command, line };
 }
 
 /** @throws OutboxError `usage` */
@@ -112,6 +122,22 @@ function isOption(word: string): boolean {
 /** `--- FAIL`, `- item` and `-100` cannot be flags, so they are accepted as a flag's value. */
 export function couldBeFlag(word: string): boolean {
   return isOption(word) && /^--$|^--?[a-z][\w-]*(?:=|$)/i.test(word);
+}
+
+function isPositional(word: string, command: Command): boolean {
+  if (takesText(command)) return !couldBeFlag(word);
+  return !isOption(word) || isNegativeDestination(word, command);
+}
+
+function takesText({ words: [first] }: Command): boolean {
+  return first?.name === "TEXT";
+}
+
+/** Many programs read stdin for a lone `-`, which would here become the whole text. */
+function refuseDash(words: readonly string[]): void {
+  if (words.length !== 1 || words[0] !== "-") return;
+  const hint = 'omit it to read stdin, or put -- before it for the text "-"';
+  throw new OutboxError("usage", "- does not read stdin", hint);
 }
 
 /** Whether the word is a destination such as the chat ID `-100123`. */

@@ -36,7 +36,7 @@ export default defineCommand<Arguments>({
       "A report leaves out binary data, and a stdout that goes to a pipe or file of its own, unless nothing else explains the failure. It hides common secrets and shortens random-looking words, but can miss a secret. --quote all also quotes such a stdout, and --quote none stores no output.",
       "CMD runs even if the settings or the database are broken. Its output and exit code are passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable. If its output cannot be written, success becomes 74. CMD writes to a pipe, even on a terminal.",
       "Each report is attempted at once, as with enqueue --now. If the database cannot store a failure, it is sent directly, at most once an hour. Retries and --overdue need a runner, such as that of outbox service cron --install.",
-      "The overdue alert can come somewhat later than its duration. A run of the same name without --overdue disarms that alert.",
+      "The overdue alert can come somewhat later than its duration. A run of the same name without --overdue keeps its duration, kind and destination. --overdue off disarms it, and `outbox jobs mute` silences a job for a while.",
     ],
     rest: { name: "CMD", description: "The command to run, with its arguments" },
     examples: [
@@ -64,7 +64,10 @@ export default defineCommand<Arguments>({
     name: valueFlag("NAME", "Name of the job (default: the program's name)"),
     always: { type: "boolean", description: "Report every run, also a successful one" },
     grace: valueFlag("DURATION", "Ignore outages shorter than this; requires --name"),
-    overdue: valueFlag("DURATION", "Alert if no run succeeds for this long; requires --name"),
+    overdue: valueFlag(
+      "DURATION",
+      "Alert if no run succeeds for this long, or off; requires --name",
+    ),
     remind: valueFlag("DURATION", "Time between reminders while runs keep failing (default: 1h)"),
     ok: {
       ...valueFlag("CODES", "Count these exit codes as successes, such as 3,24"),
@@ -72,7 +75,7 @@ export default defineCommand<Arguments>({
     },
     quote: valueFlag("MODE", "Output to quote in a report: auto (default), all or none"),
     kind: valueFlag("KIND", "Kind of the reports (default: defaults.kind, else note)"),
-    to: valueFlag("DEST", "Destination of the reports (default: defaults.to, else me)"),
+    to: valueFlag("DEST", "Destination, or the name of a route (default: defaults.to, else me)"),
     ...NETWORK_FS,
   },
   run: handler(run),
@@ -125,12 +128,12 @@ function flagsOf(args: Args): JobFlags {
     if (name === undefined && args.text(flag) !== undefined)
       throw new OutboxError("usage", `--${flag} requires --name`, "add --name NAME before the --");
 
-  const overdueS = durationS(args, "overdue");
+  const overdueS = args.text("overdue") === "off" ? "off" : durationS(args, "overdue");
   if (overdueS === 0)
     throw new OutboxError(
       "usage",
       "--overdue must be greater than 0",
-      "omit it to disarm the alert",
+      "use --overdue off to disarm the alert",
     );
 
   return {

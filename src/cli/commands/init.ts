@@ -21,7 +21,7 @@ export default defineCommand<Arguments>({
     usage: "init [FILE] [--agents [--watch] [--add] [--agent NAME]...]",
     details: [
       "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
-      "--agents also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake --agents-only`, which types them into an agent's tmux pane. If the settings exist, the lines that they lack are printed, and --add inserts the route. --add also updates an existing script, unless you have edited it.",
+      "--agents also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake --agents-only`, which types them into an agent's tmux pane. If the settings exist, the lines that they lack are printed, and --add inserts the route, or repairs it if the script has moved. --add also updates an existing script, unless you have edited it.",
       "--watch sets run.watch_agents, so that a runner wakes every Claude Code, Codex and Gemini CLI in tmux when its limit resets. It also sets run.watch_errors and run.watch_alerts, unless watching is already on. The agents then continue unattended; see `outbox help agents`.",
       "--tmux sets up the same route without --agents-only, and never changes an existing script.",
     ],

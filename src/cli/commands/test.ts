@@ -10,6 +10,7 @@ import { textBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
+import { kindNamedBy, unselectedRouteWarning } from "../../settings/named_routes.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -50,7 +51,7 @@ export default defineCommand<Arguments>({
   args: {
     DEST: {
       type: "positional",
-      description: "Destination (default: defaults.to in the settings)",
+      description: "Destination, or the name of a route (default: defaults.to in the settings)",
       required: false,
     },
     kind: valueFlag("KIND", "Message type, which selects the route (default: test)"),
@@ -84,10 +85,15 @@ async function run(args: Args, io: Io): Promise<number> {
       `${destination} is used as a destination; to test the schedule, use outbox schedules run ${destination}`,
     );
 
+  const kind = exactText(args, "kind") ?? kindNamedBy(args.words, loaded);
+  const unselected =
+    kind === undefined ? unselectedRouteWarning(args.words, loaded.settings) : null;
+  if (unselected !== null) context.inform?.(unselected);
+
   const text = freeText(args, "text", io) ?? "Test message from outbox";
   const test = await testDelivery(context, loaded, {
     destination,
-    kind: exactText(args, "kind") ?? "test",
+    kind: kind ?? "test",
     body: freeText(args, "body", io) ?? textBody(text, freeText(args, "title", io)),
     interrupts: () => io.interrupts(),
   });

@@ -9,7 +9,7 @@ import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { exitCode, OK } from "../exit.ts";
-import { readFreeText } from "../terminal/input.ts";
+import { payloadLimit, readFreeText } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 
 /** The most that `limits.payload` can allow. */
@@ -55,7 +55,9 @@ async function run(args: Args, io: Io): Promise<number> {
     throw new OutboxError("usage", "--agent requires --agents-only", "add --agents-only");
 
   const input =
-    io.isStdinRedirected?.() === false ? "" : await readFreeText(io, "-", MAX_TEXT_BYTES);
+    io.isStdinRedirected?.() === false
+      ? ""
+      : await readFreeText(io, "-", payloadLimit(MAX_TEXT_BYTES));
   // A ping without --text arrives on stdin as its JSON body, which must not be typed.
   const isMissing = input.trim() === "" || input.startsWith('{"reset_epoch":');
   const text = isMissing ? DEFAULT_PING_TEXT : input.replace(/(?<!\n)\n+$/, "");

@@ -18,7 +18,8 @@ import {
   readingOf,
   readLine,
 } from "./read.ts";
-import { type Meaning, WITH_WORDS } from "./vocabulary.ts";
+import { asSendLine } from "./send_line.ts";
+import { FILE_FLAGS, type Meaning, WITH_WORDS } from "./vocabulary.ts";
 
 interface Attempt {
   readonly argv: readonly string[];
@@ -33,11 +34,8 @@ export function withGuess(error: OutboxError, attempt: Attempt): OutboxError {
   return hint === null ? error : new OutboxError(error.kind, error.message, hint);
 }
 
-function hintFor(
-  error: OutboxError,
-  reading: GuessedCommandLine,
-  { commands, io }: Attempt,
-): string | null {
+function hintFor(error: OutboxError, reading: GuessedCommandLine, attempt: Attempt): string | null {
+  const { commands, io } = attempt;
   const { command, meanings, unknown } = reading;
   const help = `see outbox ${command.name} --help`;
   const [wrong, accepting = []] = wrongValue(reading, io);
@@ -47,6 +45,9 @@ function hintFor(
   // An error's own hint says more than the usage would.
   if (meanings.length === 0 && error.hint !== help && command.name !== "help")
     return [error.hint, ...others].filter(Boolean).join("; ");
+
+  const forSend = sendHint(reading, attempt);
+  if (forSend !== null) return forSend;
 
   const notes = [...flagNotes(reading, commands), ...(wrong ? [errorText(wrong)] : [])];
   if (meanings.length + notes.length === 0 && unknown.length > 0) return null;
@@ -59,6 +60,36 @@ function hintFor(
     if (remaining !== null) notes.push(`however, ${remaining.message}`);
   }
   return usageHint(reading, [...notes, ...others], commands);
+}
+
+/** Helps with a text or a time that was given in another way than `send` takes it. */
+function sendHint(reading: GuessedCommandLine, attempt: Attempt): string | null {
+  const { argv, io } = attempt;
+  if (reading.command.name === "send") {
+    if (reading.unknown.some((flag) => FILE_FLAGS.includes(flag)))
+      return "to send a file, use outbox send < FILE";
+    if (hasFlagWithinText(argv, reading))
+      return "put quotes around a text that has such a word, or -- before the text";
+  }
+
+  const asSend = asSendLine(reading, attempt);
+  if (asSend === null) return null;
+
+  const isValid = remainingError(asSend, io) === null && wrongValue(asSend, io).length === 0;
+  const line = isValid ? shellLine(asSend) : null;
+  if (line === null) return null;
+  return reading.command.name === "send" ? `try: ${line}` : `did you mean send? Try: ${line}`;
+}
+
+/** Whether an unquoted text has the flag of another program, as in `send rsync -av failed`. */
+function hasFlagWithinText(argv: readonly string[], reading: GuessedCommandLine): boolean {
+  const [first] = reading.words;
+  const afterFirst = first === undefined ? [] : argv.slice(argv.lastIndexOf(first));
+  return afterFirst.some(
+    (word) =>
+      /^-[a-z]+$/i.test(word) &&
+      flagMeant(reading.command, word.slice(1))?.line.startsWith("--") !== true,
+  );
 }
 
 /** The maximum length of a suggested command. Nobody would read a longer one before pasting it. */
@@ -110,7 +141,9 @@ function usageHint(
   ]);
   return sentence(meanings, [
     ...notes,
-    word !== undefined && lacksText(reading) ? "the message's text goes after --text" : undefined,
+    word !== undefined && lacksText(reading)
+      ? "the message's text goes after --text, or use outbox send TEXT"
+      : undefined,
     isSplit ? "put plain quotes around a value that contains spaces" : advice,
     `usage: outbox ${command.usage}; example: ${example}`,
   ]);
@@ -155,7 +188,7 @@ function flagNotes(reading: GuessedCommandLine, commands: readonly Command[]): r
   return isLikely && words.length === 0 ? [`a ${place.name} that starts with - goes after --`] : [];
 }
 
-/** Names the help page for a word such as `webhook`, or for the `send` of `help send`. */
+/** Names the help page for a word such as `webhook`, or for the `list` of `help list`. */
 function helpHint(
   { words, meanings }: GuessedCommandLine,
   commands: readonly Command[],

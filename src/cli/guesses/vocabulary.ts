@@ -40,8 +40,9 @@ const RESEND = "to send a delivered message again, pipe ls --export ID into enqu
 const FLUSH = "messages that have failed wait for their backoff, which outbox retry --failing ends";
 const PAUSE = "to pause a schedule, set paused: true on it with outbox config edit";
 const UNPAUSE = "to resume a schedule, remove its paused: true with outbox config edit";
+const MUTE = "to mute a job, use outbox jobs mute NAME --for DURATION";
 const HOLDS = "outbox hold without flags lists the holds";
-const RECURRING = "outbox schedules lists recurring messages; for one message, use enqueue --delay";
+const RECURRING = "outbox schedules lists recurring messages; for one message, use send --at";
 const PACE = "the rate limit for each destination is the setting dispatch.pace, such as 5/s";
 const URGENT =
   `${PRIORITY_HINT}, which only orders the queue; ` +
@@ -59,7 +60,8 @@ const FILTERS = "select messages by ID, or with filters such as --to, --kind and
 const SERVICE_NAMES = RECIPES.map(({ name }) => name).join(" ");
 
 const SAME_COMMANDS: Rows = [
-  ["send add push publish pub put post create new submit produce emit notify mail", "enqueue"],
+  ["notify mail msg say tell", "send"],
+  ["add push publish pub put post create new submit produce emit", "enqueue"],
   ["dispatch insert lpush rpush xadd call", "enqueue"],
   ["list ps get queue queues job message messages peek atq mailq lrange", "ls"],
   ["list+message get+message get+job ls+message", "ls"],
@@ -98,10 +100,11 @@ const SAME_COMMANDS: Rows = [
 ];
 
 export const COMMANDS = table(SAME_COMMANDS, [
-  ["remind reminder in delay later", "enqueue --delay DURATION", "--not-before TIME sets a time"],
+  ["remind reminder in delay later", "send --in DURATION", "--at TIME sets a time"],
   ["execute wrap supervise runitor cronitor chronic deadman overdue", "exec"],
   ["forget disarm", "jobs forget NAME"],
-  ["at", "enqueue --not-before TIME"],
+  ["silence job+pause job+snooze job+silence", "jobs mute NAME --for DURATION"],
+  ["at", "send --at TIME"],
   ["import load batch", "enqueue --batch FILE"],
   ["upcoming due next today tomorrow agenda reminders", "ls --due-before TIME"],
   ["head top", "ls --limit N"],
@@ -149,6 +152,9 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["enqueue+--backoff enqueue+--retry-delay enqueue+--retry-backoff", "help settings", RETRIES],
   ["enqueue+--timeout enqueue+--expire-in-seconds", "help settings", TIMEOUT],
   ["enqueue+--priority enqueue+--prio enqueue+--urgent", "help settings", URGENT],
+  ["send+--priority send+--prio send+--urgent send+--p", "help settings", URGENT],
+  ["send+--cron send+--every send+--repeat send+--daily", "help schedules", RECURRING],
+  ["send+--url send+--webhook send+--header send+--H", "help webhooks", REQUEST],
   ["enqueue+--cron enqueue+--every enqueue+--repeat", "help schedules", RECURRING],
   ["enqueue+--interval schedules+--cron schedules+--add", "help schedules", RECURRING],
   ["enqueue+--url enqueue+--webhook test+--url", "help webhooks", REQUEST],
@@ -165,7 +171,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
 /** These words mean `exec` if a command follows them after `--`. */
 export const WITH_COMMAND = table(
   [],
-  [["run start enqueue send notify monitor watch job cron check alert report", "exec"]],
+  [["run start enqueue notify monitor watch job cron check alert report", "exec"]],
 );
 
 /** What these commands mean instead when they get a message ID. */
@@ -181,13 +187,16 @@ export const WITH_ID = table(
 
 /** The hint for a command that gets unexpected arguments, or lacks a required one. */
 export const WITH_WORDS: Readonly<Record<string, string>> = {
-  hold: `a hold pauses delivery by --to, --kind or --ordering-key; ${PAUSE}`,
-  resume: UNPAUSE,
+  hold: `a hold pauses delivery by --to, --kind or --ordering-key; ${MUTE}; ${PAUSE}`,
+  resume: `to unmute a job, use outbox jobs unmute NAME; ${UNPAUSE}`,
   run: "to run a command, use outbox exec -- CMD; to enqueue a schedule's message now, use outbox schedules run NAME",
   show: "outbox ls finds messages by --to, --kind, --search or --due-before",
   config: "outbox help settings lists the settings, and --config FILE names another file",
   ...Object.fromEntries(["ls", "retry", "cancel", "purge", "move"].map((name) => [name, FILTERS])),
 };
+
+/** Flags with which people try to give `send` a file. */
+export const FILE_FLAGS = ["f", "file", "text-file", "input", "stdin", "attach", "attachment"];
 
 /** `--text|--note` means the first of these flags that the command has. */
 const SAME_FLAGS: Rows = [
@@ -204,8 +213,8 @@ const SAME_FLAGS: Rows = [
   ["ok-exit ok-exits ok-exit-code ok-exit-codes ok-code ok-codes", "--ok"],
   ["group-id partition-key order-key", "--ordering-key"],
   ["attempts tries", "--max-attempts"],
-  ["at when eta send-at run-at start-after", "--reset-epoch|--not-before"],
-  ["in countdown", "--reset-in|--delay"],
+  ["at when eta send-at run-at start-after not-before", "--reset-epoch|--not-before|--at"],
+  ["in countdown delay", "--reset-in|--delay|--in"],
   ["ttl expire expires expiry expire-in", "--expires-in|--ttl|--for"],
   ["deadline", "--expires-at"],
   ["older-than older", "--before", "the age counts from the last update"],
@@ -228,9 +237,11 @@ const SAME_FLAGS: Rows = [
  * flags fits every command, and gives only its note.
  */
 export const FLAGS = table(SAME_FLAGS, [
-  ["t target channel queue seat", "--to|--into|--timeout"],
-  ["name route", "--kind"],
+  ["t", "--to|--title|--into|--timeout"],
+  ["target channel queue seat", "--to|--into|--timeout"],
+  ["name route via", "--kind"],
   ["s b raw content", "--text|--body|--status"],
+  ["s", "--title"],
   ["subject", "--title|--text"],
   ["f file input stdin", "--text-file|--body-file|--batch"],
   ["f w follow tail watch wait", "--wait|--now"],
@@ -244,8 +255,8 @@ export const FLAGS = table(SAME_FLAGS, [
   ["group queue-name", "--to", ONE_AT_A_TIME],
   ["retries retry max-retries", "--max-attempts|--retry-for"],
   ["retry-limit", "--max-attempts", "add 1 for the first attempt"],
-  ["at time schedule for in duration", "--delay|--not-before|--for|--until"],
-  ["after", "--delay|--not-before|--since"],
+  ["at time schedule for in duration", "--delay|--not-before|--in|--at|--for|--until"],
+  ["after", "--delay|--not-before|--in|--at|--since"],
   ["timeout", "--expires-in|--ttl|--for"],
   ["due due-by due-in due-at upcoming next today tomorrow", "--due-before"],
   ["until by keep", "--due-before|--before|--expires-at"],

@@ -2,13 +2,13 @@
 import { addRoute, type RouteResult } from "../../app/setup/add_route.ts";
 import { hasRunner } from "../../app/setup/has_runner.ts";
 import { ALERT_KIND } from "../../core/alert.ts";
+import { DEFAULT_ADDRESS } from "../../core/built_in_kinds.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { copyable, escapeControls, quoted } from "../../core/text.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
 import { withSetting } from "../../settings/insert.ts";
 import { type Recipe, RECIPES } from "../../settings/recipes.ts";
-import { DEFAULTS } from "../../settings/skeleton.ts";
 import { settingName } from "../../settings/validators.ts";
 import { type Args, placeFlags } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
@@ -42,7 +42,7 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
   }
 
   const { outcome, loaded } = result;
-  const destination = loaded.settings.defaults.to ?? DEFAULTS.to;
+  const destination = loaded.settings.defaults.to ?? DEFAULT_ADDRESS.to;
   const flags = flagsOf({ ...(kind !== null && { kind }), ...placeFlags(args) });
   // Without an argument, the test goes to defaults.to.
   const test = `outbox test${destination.startsWith("-") ? "" : ` ${quoted(destination)}`}${flags}`;

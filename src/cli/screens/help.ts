@@ -10,18 +10,18 @@ import type { Command } from "../args/command.ts";
 
 /** Says what outbox is. */
 export const INTRODUCTION: readonly string[] = [
-  "outbox is a durable message queue and transactional outbox. It commits each message to SQLite or PostgreSQL, then delivers it with automatic retries.",
+  "outbox is a durable message queue. It commits each message to SQLite or PostgreSQL, then delivers it with automatic retries.",
 ];
 
 /**
  * The steps to a first delivery. These lines are not wrapped, so that a user can copy the commands.
  */
 export const FIRST_STEPS = [
-  "  Create settings:    outbox init",
-  "  Enqueue a message:  outbox enqueue --kind test --to me --text hello",
-  "  Deliver it:         outbox run",
+  "  Connect your phone:  outbox config route ntfy",
+  "  Let cron retry:      outbox service cron --install",
+  "  Send a message:      outbox send 'Backup finished'",
+  "  Check on it:         outbox status",
 ] as const;
-const WHEN_NOTHING_ARRIVES = "Not delivered? Run `outbox status`.";
 
 const TOPICS: readonly HelpEntry[] = [
   ["outbox help COMMAND", "Flags and examples for a command"],
@@ -55,7 +55,6 @@ export function overview(
     INTRODUCTION.map((line) => page.paragraph(line)).join("\n"),
     `${page.title("Usage")}\n${INDENT}outbox COMMAND [flags]`,
     `${page.title("Getting started")}\n${firstSteps(page)}`,
-    WHEN_NOTHING_ARRIVES,
     ...[...Map.groupBy(commands, ({ group }) => group)].map(([group, members]) =>
       page.section(group, members.map(described), labelWidth(commands.map(described))),
     ),

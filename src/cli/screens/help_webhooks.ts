@@ -49,8 +49,7 @@ echo 'https://example.com/services/TOKEN' >slack.url`,
         url: { file: slack.url }
         body: { text: "{text}" }`,
     `outbox test ops --kind alert
-outbox enqueue --kind alert --to ops --text 'disk full'
-outbox run --once`,
+outbox send --kind alert --to ops 'disk full'`,
   ],
 ];
 
@@ -72,7 +71,7 @@ const KEYS: readonly HelpEntry[] = [
     'body (default), text, payload (the envelope), a text such as "[{kind}] {text}", or a mapping or list to send as JSON',
   ],
   ["form", "A mapping to send as a URL-encoded form, instead of body"],
-  ["max_text", "Shorten values with {text} to this many characters (2000) or bytes (4KiB)"],
+  ["max_text", "Cut the middle of {text} to this many characters (2000) or bytes (4KiB)"],
   ["max_title", "The same for {title}"],
   ["headers", "Extra headers, such as { Authorization: { file: api.auth } }"],
   ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],

@@ -3,7 +3,7 @@ import { shortDuration } from "../../core/duration.ts";
 import { count } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
-import { lasting, type View, whenText } from "../../diagnostics/causes.ts";
+import { ahead, lasting, type View, whenText } from "../../diagnostics/causes.ts";
 import type { ListedJob } from "../../jobs/listing.ts";
 import { endingOf, type JobSummary, jobWords, type RunRecord } from "../../jobs/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
@@ -50,6 +50,18 @@ export function runningLines(
     return `${escapeControls(name)} has been running since ${since}${others}.\n`;
   });
   return lines.join("");
+}
+
+/** Returns a line for each muted job. */
+export function mutedLines(jobs: readonly JobSummary[], view: Pick<View, "now" | "zone">): string {
+  const lines = jobs.flatMap(({ name, mutedUntil }) =>
+    mutedUntil === null ? [] : `${escapeControls(name)} is muted ${untilText(mutedUntil, view)}.\n`,
+  );
+  return lines.join("");
+}
+
+export function untilText(end: number, view: Pick<View, "now" | "zone">): string {
+  return `until ${whenText(end, view)} (in ${ahead(end, view)})`;
 }
 
 const RUN_COLUMNS: readonly Column[] = [
@@ -101,6 +113,7 @@ export function jobJson(job: JobSummary): object {
     failing_since: job.failingSince,
     overdue_at: job.overdueAt,
     disarmed: job.isDisarmed,
+    muted_until: job.mutedUntil,
     runs: job.runs.map(runJson),
     running: job.running.map(({ startedAt, pid }) => ({ started_at: startedAt, pid })),
   };

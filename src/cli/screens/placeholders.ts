@@ -17,8 +17,17 @@ function given(placeholder: Placeholder | null, variable: string | null, about: 
 export const GIVEN: readonly Given[] = [
   given("payload", null, "The full envelope, as JSON"),
   given("body", null, "The message body, as JSON"),
-  given("text", null, "The body's text field, or the body if it has none"),
+  given(
+    "text",
+    null,
+    "The body's text field, or the body if it has none; the title if it is blank",
+  ),
   given("title", null, "The body's title field on one line, or the kind if it has none"),
+  given(
+    "slack_summary",
+    null,
+    "The title and the start of the text on one line, escaped for Slack",
+  ),
   given("deliver_to", "OUTBOX_DELIVER_TO", "Destination"),
   given("kind", "OUTBOX_KIND", "Message kind"),
   given(

@@ -121,10 +121,11 @@ export function* piecesOf(descriptor: number): Generator<Uint8Array> {
 }
 
 /** Waits for bytes if there are none yet: a pipe such as /dev/stdin may be non-blocking. */
-function readSome(descriptor: number, into: Uint8Array): number {
+export function readSome(descriptor: number, into: Uint8Array, offset = 0): number {
+  const { readSync } = process.getBuiltinModule("node:fs");
   for (;;) {
     try {
-      return process.getBuiltinModule("node:fs").readSync(descriptor, into);
+      return readSync(descriptor, into, offset, into.length - offset, null);
     } catch (error) {
       if (refusedCode(error) !== "EAGAIN") throw error;
       Bun.sleepSync(2);

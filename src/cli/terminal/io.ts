@@ -23,10 +23,17 @@ export interface Io extends HostProcess {
    * @param gapLine returns the line that replaces lines without room
    */
   err(line: string, gapLine?: (lines: number) => string): void;
-  /** Returns the pieces of stdin as they arrive. A command reads stdin only if a flag says so. */
+  /** Returns the pieces of stdin as they arrive. */
   stdin(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /**
+   * Waits for bytes on stdin, and puts them into the buffer from `offset` on. It allocates nothing,
+   * so that gigabytes take no more memory than a line.
+   * @returns their number; 0 at the end
+   */
+  readStdin(buffer: Uint8Array, offset: number): number;
   /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
   isStdinRedirected?(): boolean;
+  stdinType?(): StdinType;
   /** Says what would be lost if the command did not read stdin. Consumes nothing. */
   unreadStdin?(): UnreadStdin;
   /** Whether stdin and stderr are terminals, so that a person can answer `ask`. */
@@ -54,12 +61,18 @@ export interface Io extends HostProcess {
 }
 
 /**
- * - `connected`: a shell connected stdin for this command, and it has data or may still get some.
- * - `inherited`: stdin has data, which may be meant for another command.
- * - `silent`: such a pipe has no data yet, but is still open.
- * - `none`: anything else, such as a terminal or the input that a runner gives to a delivery.
+ * - `pipe`: a pipe or a socket.
+ * - `delivery`: the input that a runner gives to a delivery command.
+ * - `device`: a terminal, /dev/null or the like.
  */
-export type UnreadStdin = "connected" | "inherited" | "silent" | "none";
+export type StdinType = "pipe" | "file" | "delivery" | "device";
+
+/**
+ * - `data`: a pipe with data, or a file of which nothing has been read.
+ * - `rest`: the rest of a file that another command is reading, such as a loop.
+ * - `open`: a pipe that has no data yet.
+ */
+export type UnreadStdin = "data" | "rest" | "open" | "none";
 
 /** Handles single signals, without the rules of `Io.interrupts`. */
 export interface RawSignals {

@@ -7,7 +7,7 @@ import type { FailedRun, NewAlert } from "../state.ts";
 
 export function alertBody(
   job: MonitoredJob,
-  { overdueS, dueAt, failure }: NewAlert,
+  { overdueS, dueAt, failure, armedAt, isMoved }: NewAlert,
   zone: Zone,
 ): object {
   const title = `${job.label} is overdue`;
@@ -27,6 +27,7 @@ export function alertBody(
     event: "overdue",
     at: dueAt,
     overdue_s: overdueS,
+    ...(isMoved && { armed_at: armedAt }),
     ...(failure && {
       failed_at: failure.endedAt,
       exit_code: failure.exitCode,

@@ -23,6 +23,8 @@ const DIRECT_NOTE =
 
 export interface ReportOptions {
   readonly isReminder: boolean;
+  /** When the outage ended, if a mute has delayed the report of the recovery. */
+  readonly upAt?: number | undefined;
   /** The error of the database, if the report is sent without it. */
   readonly directCause?: string;
   readonly kind: string;
@@ -35,10 +37,10 @@ export function reportBody(
   job: MonitoredJob,
   run: JobRun,
   report: JobReport,
-  { isReminder, directCause, kind, payloadBytes, process }: ReportOptions,
+  { isReminder, upAt, directCause, kind, payloadBytes, process }: ReportOptions,
 ): object {
   const { event, at, down_since } = report;
-  const outageS = down_since === null ? null : Math.max(0, at - down_since);
+  const outageS = down_since === null ? null : Math.max(0, (upAt ?? at) - down_since);
   const label = shownLabel(job, run, process);
   const title = `${label} ${isReminder ? "is still failing" : event}`;
   const hasFailed = event === "failed";

@@ -118,12 +118,12 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
 
 function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJob[] {
   return worstFirst([...(jobsBySource?.values() ?? [])].flat()).map((job) => {
-    const { name, ending, running, ...words } = jobWords(job, now);
+    const { name, ending, running, muted, ...words } = jobWords(job, now);
     const results = job.runs.slice(-SHOWN_RUNS).map(({ result }) => result);
     return {
       ...words,
       name: escapeControls(name),
-      ending: escapeControls([ending, running].filter(Boolean).join(", ")),
+      ending: escapeControls([ending, running, muted].filter(Boolean).join(", ")),
       results,
       isDisarmed: job.isDisarmed,
       isInStatus: job.isInStatus,

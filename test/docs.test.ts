@@ -397,12 +397,12 @@ test("the job that backs up enqueues a message when it fails, and only then", ()
   const run = (): string =>
     reader.cron(`PATH=${reader.home}/.local/bin:/usr/bin:/bin\n${job.replaceAll("\\%", "%")}`, {})
       .text;
-  const alarms = (): string => reader.sh("outbox ls --kind alarm --json 2> /dev/null").text;
+  const alarms = (): string => reader.sh("outbox ls --search "backup failed" --json 2> /dev/null").text;
   reader.sh("outbox init");
   expect([run(), alarms()]).toEqual(["", ""]);
   reader.sh('rm -r "$HOME/.config"');
   expect(run()).toContain(".config");
-  expect(alarms()).toContain('"kind":"alarm"');
+  expect(alarms()).toContain('"kind":"note"');
 });
 
 test("every command that prints data takes --json", () => {
@@ -410,7 +410,7 @@ test("every command that prints data takes --json", () => {
     COMMANDS.filter((command) => !Object.hasOwn(command.flags, "json")).map(
       (command) => command.name,
     ),
-  ).toEqual(["exec", "wake", "web", "inbox run", "service", "completion", "help"]);
+  ).toEqual(["send", "exec", "wake", "web", "inbox run", "service", "completion", "help"]);
 });
 
 describe("the warnings in the manual are true:", () => {
@@ -539,27 +539,25 @@ test("every page that the code names is there, with its heading", () => {
   expect(brokenLinks(links.map((link) => `[x](${link})`).join(" "), read)).toEqual([]);
 });
 
-test("npm start prints the README's outage, and ends with the recovery", () => {
+test("npm start shows an outage, and ends with the recovery", () => {
   using reader = new Reader();
   const demo = reader.sh(`bun ${quoted(join(ROOT, "scripts/docs/demo.ts"))}`);
   expect(demo.code, demo.text).toBe(0);
-  // Settings, commands and output are indented, and the narration is not.
-  const shown = demo.text
-    .replaceAll(/^(?! {2}).*\n/gm, "")
-    .replaceAll(/\S*\/outbox-demo-\w+/g, "/home/me")
-    // On a busy machine, the backoff can end before the demo's ls.
-    .replace("retrying on the next run", "retrying in 0s");
-  const [settings, screen = ""] = shown.split(/(?=^ {2}\$ )([^]*)/m);
-  expect(settings?.replaceAll(/^ {2}/gm, "")).toBe(blockWith("README.md", "notify_template").text);
-  const { documented, seen } = screens();
-  expect(seen(screen)).toBe(documented(blockWith("README.md", "outbox ls").text));
-  expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);
+  expect(demo.text).toMatch(/\$ outbox send .*\n.*attempt 1 of 153 failed.*No such file/);
+  expect(demo.text).toMatch(/\$ outbox ls .*\n.*\n +1 +pending .* disk is full\n/);
+  expect(demo.text).toMatch(/1 delivered\.\n +disk is full\n\n.*arrived.*\n$/);
+});
+
+test("the README's first screen has the first five minutes", () => {
+  const screen = textOf("README.md").split("\n").slice(0, 24).join("\n");
+  const steps = ["install:user", "npm start", "npm test", "route ntfy", "cron --install"];
+  expect(screen).toMatch(RegExp([...steps, "outbox send", "outbox status"].join("[^]*")));
 });
 
 test("the README is short, and leads to the index", () => {
   const text = textOf("README.md");
   const written = text.replace(/<!-- headline -->.*<!-- \/headline -->\n/s, "");
-  expect(written.trimEnd().split("\n").length).toBeLessThanOrEqual(137);
+  expect(written.trimEnd().split("\n").length).toBeLessThanOrEqual(105);
   expect(text).toContain(`](${INDEX})`);
 });
 

@@ -249,9 +249,7 @@ export class RunRecorder {
     report: JobReport | undefined,
   ): Promise<OverdueAlert | undefined> {
     const { job, context } = this;
-    // The message of a sent alert outlives `--overdue off` and `jobs forget`, but the file knows.
-    const isInForce = state.mayHaveWaitingAlert || this.before.alert !== undefined;
-    const kept = isInForce && job.overdueS === undefined ? state.alert : undefined;
+    const kept = job.overdueS === undefined ? state.alertInForce : undefined;
     const overdueS = overduePeriod(job, kept);
     if (overdueS === undefined) {
       if (state.mayHaveWaitingAlert && job.overdueS === "off")

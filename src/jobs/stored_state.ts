@@ -14,6 +14,8 @@ import { type FailedRun, type JobState, type OverdueAlert, parseReport } from ".
 export interface StoredState extends JobState {
   /** False only if it is certain that no overdue alert is waiting to be sent. */
   readonly mayHaveWaitingAlert: boolean;
+  /** The alert that a run without `--overdue` continues, even if it was sent long ago. */
+  readonly alertInForce?: OverdueAlert | undefined;
   /** False only if it is certain that the last report is not waiting to be sent. */
   readonly mayHaveWaitingReport: boolean;
   /** The ID of the overdue alert, if that is waiting for its first attempt. */
@@ -30,7 +32,12 @@ export async function withStoredMessages(
 ): Promise<StoredState> {
   const messages = await entry.messagesByKey([job.reportKey, job.alertKey]);
   if (messages === null)
-    return { ...fromFile, mayHaveWaitingAlert: job.name !== undefined, mayHaveWaitingReport: true };
+    return {
+      ...fromFile,
+      alertInForce: fromFile.alert,
+      mayHaveWaitingAlert: job.name !== undefined,
+      mayHaveWaitingReport: true,
+    };
 
   const reportMessage = messages.find(({ dedup_key }) => dedup_key === job.reportKey);
   const storedReport = reportMessage && parseReport(bodyOf(reportMessage));
@@ -56,6 +63,8 @@ export async function withStoredMessages(
     succeededAt,
     lastReport,
     alert: isAnswered ? undefined : alert,
+    // The message of a sent alert outlives `--overdue off` and `jobs forget`, but the file knows.
+    alertInForce: isWaiting || fromFile.alert !== undefined ? alert : undefined,
     mayHaveWaitingAlert: isWaiting,
     untriedAlertId: alertMessage && isUntried(alertMessage) ? alertMessage.id : undefined,
     mayHaveWaitingReport: isUnfinished(reportMessage),

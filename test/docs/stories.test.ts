@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
 import { DEFAULT_PING_TEXT } from "../../src/core/revival.ts";
 import { firstWrong } from "./follow.ts";
-import { blocksOf, stepsOf } from "./markdown.ts";
+import { blocksOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
 import type { Reader } from "./reader.ts";
 
@@ -22,6 +22,8 @@ const RECEIVER = `const server = Bun.serve({
   },
 });
 console.log(server.url.origin);`;
+
+const WITHOUT_PACE = "sed -i.old /^..pace:/d ~/.config/outbox/settings.yaml";
 
 const read = (reader: Reader, file: string): string => readFileSync(reader.path(file), "utf8");
 const parsed = (lines: string) =>
@@ -47,17 +49,13 @@ async function follow(reader: Reader, page: string, order?: readonly number[]) {
   const origin = await originOf(receiver);
   const text = textOf(page)
     .replace("cp -a .config/. backup", "sh failing 2> /dev/null || test $? = 10")
-    .replace(", sign }", ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin)
-    // On a busy machine, the README's short backoff could end before its ls. This one reads "1d"
-    // for 50 minutes. That is as narrow as "4s", with which ls must still show the README's layout.
-    .replace("base: 2s", "base: 12h25m, max: 2d, jitter: 0")
-    .replace("retry_for: 3d", "max_attempts: 153")
-    .replace("sleep 5", "outbox retry --failing --config ~/demo/outbox.yaml > /dev/null 2>&1")
-    // The job's report follows the first message within ntfy's `pace`, so it waits for cron.
-    .replace(/^30 2 .*\n```\n/m, "$&\n```sh\noutbox run --once\n```\n")
+    // The README's route is only a part of the settings, and has a test of its own.
+    .replace(/^```yaml\ndispatch:[^]*?^```\n/m, "")
+    // Each message would wait five seconds for ntfy's `pace`.
+    .replace(/^outbox config route ntfy.*\n/m, `$&${WITHOUT_PACE}\n`)
     // Cron runs a minute later.
-    .replaceAll(/^outbox service cron --install[^]*?(?=^```)/gm, "$&outbox run --once\n");
+    .replace(/^outbox enqueue .*heartbeat.*\n/m, "$&outbox run --once\n");
   expect(text).not.toContain("https://");
 
   const sections = text.split(/^(?=## )/m);
@@ -78,27 +76,23 @@ function runCronJob(reader: Reader) {
 }
 
 test.each([
-  [0, 1, 2, 3, 4],
-  [4, 3, 2, 1],
-])("each message of the README arrives once, starting with section %d", async (...order) => {
+  [0, 1, 2, 3, 4, 5],
+  [0, 5, 4, 3, 2, 1],
+])("each message of the README arrives once, with section %d and then %d", async (...order) => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
   reader.write("~/failing", "echo 'no repository' >&2; exit 10\n");
   const requests = await follow(reader, "README.md", order);
-  const [disk, push] = requests.filter(({ path }) => path === "/builds");
-  const hook = requests.find(({ path }) => path === "/hook");
-  expect([push, requests]).toMatchObject([{ headers: { title: "backup failed" } }, { length: 3 }]);
-  expect(disk).toMatchObject({
-    headers: { title: "Disk" },
-    body: expect.stringMatching(/^Filesystem/),
-  });
-  expect(push.body).toEndWith("\nno repository");
-
-  // The first example keeps to its own database.
-  expect(statuses(reader, "--config ~/demo/outbox.yaml")).toEqual(["alert delivered"]);
-  expect(statuses(reader).toSorted()).toEqual([
-    "note delivered",
-    "note delivered",
+  expect(requests.map(({ headers, body }) => `${headers.title}: ${body}`).toSorted()).toEqual([
+    expect.stringMatching(/^Disk: Filesystem/),
+    expect.stringMatching(/^backup failed: [^]*\nno repository$/),
+    "note: Backup finished",
+    expect.stringMatching(/^note: no backup on /),
+    "note: still here",
+  ]);
+  // The reminder, the overdue alert and the ping are not due yet.
+  expect(statuses(reader, "--status pending").toSorted()).toEqual([
+    "note pending",
     "note pending",
     "revival_ping pending",
   ]);
@@ -117,24 +111,14 @@ test.each([
   expect(read(reader, "~/typed.txt")).toBe(`${DEFAULT_PING_TEXT}\n`);
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);
-  const [key = ""] = /whsec_\w+/.exec(textOf("README.md")) ?? [];
-  expect(new Webhook(key).verify(hook.body, hook.headers)).toEqual({ order: 7 });
 });
 
-test("cron alone takes the README's message through the outage, and a repeat adds nothing", () => {
+test("the README's route takes the message that its comment sends", () => {
   using reader = readerOf("README.md");
-  const config = "--config ~/demo/outbox.yaml";
-  const setUp = ["chmod 600", "notify_template"].map((text) => blockWith("README.md", text));
-  expect(firstWrong(reader, setUp)).toBeNull();
-  const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);
-  expect(reader.sh(`outbox service cron --install ${config}; ${enqueue?.command}`).code).toBe(0);
-  expect(runCronJob(reader).code).toBe(0);
-  expect(statuses(reader, `--failing ${config}`)).toEqual(["alert pending"]);
-
-  expect(reader.sh(`mkdir ~/demo/nas; sleep 5; ${enqueue?.command}`).code).toBe(0);
-  expect(runCronJob(reader).code).toBe(0);
-  expect(statuses(reader, config)).toEqual(["alert delivered"]);
-  expect(read(reader, "~/demo/nas/alerts.txt")).toBe("disk is full\n");
+  const { text } = blockWith("README.md", "notify_template");
+  reader.write("~/.config/outbox/settings.yaml", text);
+  expect(reader.sh(/outbox send .*/.exec(text)?.[0] ?? "false")).toEqual({ code: 0, text: "" });
+  expect(read(reader, "~/alerts.txt")).toBe("disk is full");
 });
 
 test.each([
@@ -146,10 +130,9 @@ test.each([
   const origin = await originOf(receiver);
   reader.write("~/answered", "");
   for (const section of sections) {
-    const script = blockWith("README.md", section).text.replace(
-      "https://ntfy.sh/TOPIC",
-      `${origin}/builds`,
-    );
+    const script = blockWith("README.md", section)
+      .text.replace("https://ntfy.sh/TOPIC", `${origin}/builds`)
+      .replace(/^outbox enqueue.*/m, "");
     expect(script).not.toContain("https://");
     expect(reader.sh(script)).toMatchObject({ code: 0 });
   }
@@ -163,7 +146,7 @@ test.each([
 
   expect(statuses(reader, "--kind dead_letter")).toEqual(Array(2).fill("dead_letter delivered"));
   expect(parsed(read(reader, "~/requests.jsonl"))).toMatchObject([
-    { headers: { title: "Disk" } },
+    { body: "Backup finished" },
     { body: "refuse" },
     { path: "/builds", body: expect.stringContaining("to other was dead-lettered") },
     { path: "/builds", body: expect.stringContaining("work:0.0") },

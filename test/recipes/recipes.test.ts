@@ -92,7 +92,7 @@ describe.each(NAMES)("%s", (name) => {
     for (const { text } of LONG) {
       const arrived = texts.find((each) => each.includes(text.slice(0, 101))) ?? "";
       if (name === "Email with Resend") expect(arrived.includes(text)).toBe(true);
-      else expect(arrived.at(-1)).toBe("…");
+      else expect(arrived).toContain(`…${text.slice(-100)}`);
     }
     const { posts } = trial.receiver;
     expect(posts.filter(({ isInterpreted }) => isInterpreted === true)).toEqual([]);
@@ -186,6 +186,15 @@ test.concurrent.each([
   trial.receiver.closed = null;
   expect(await trial.retry()).toEqual(["delivered"]);
 });
+
+test.concurrent.each(["Slack", "Slack Web API"] as const)(
+  "%s's notification has the title and the start of the text",
+  async (name) => {
+    using trial = await Trial.of(name);
+    await trial.send({ title: "<!here>", text: "disk\nfull" });
+    expect(trial.receiver.calls[0]?.fields).toMatchObject({ text: "&lt;!here&gt;: disk full" });
+  },
+);
 
 test.concurrent("Telegram's recipe can take the chat from the destination", async () => {
   const [, own = ""] = /`(chat_id: .*?)`/.exec(sectionOf("Telegram")) ?? [];

@@ -168,7 +168,7 @@ test("the README's lines work as printed, by hand and then under cron", async ()
   await until(async () => (await ntfy.place.runLine("jobs")).includes("✗") || cron.hasEnded());
   await until(() => ntfy.place.rows().filter(({ status }) => status === "delivered").length >= 2);
   expect(await ntfy.published()).toMatchObject([
-    { title: "Disk", message: expect.stringMatching(/^Filesystem/) },
+    { title: "note", message: "Backup finished" },
     { title: "backup failed", message: expect.stringContaining("cp: cannot overwrite") },
   ]);
   expect(await ntfy.place.runLine("jobs")).toMatch(/^backup +failing .* ✓✗ {2}exit 1$/m);
@@ -196,7 +196,7 @@ test("under cron, the README's job reports its failure, recovery and absence acr
   // The README's first message has no ordering key, so it may arrive between the reports.
   const published = await ntfy.published();
   expect(published).toHaveLength(4);
-  expect(published.filter(({ title }) => title !== "Disk")).toMatchObject([
+  expect(published.filter(({ title }) => title !== "note")).toMatchObject([
     { title: "backup failed", message: expect.stringMatching(/Exit code 3[^]*disk full$/) },
     { title: "backup recovered" },
     { title: "backup is overdue" },

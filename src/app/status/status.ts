@@ -180,8 +180,8 @@ export function firstSteps({ hasSettings, view, start }: StatusReport): readonly
   const { configFlag, naming } = view;
   return [
     ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),
-    inShell("Send a message", `outbox send hello${naming.flags}`),
-    inShell("Let cron retry", `outbox service cron --install${runnerFlags(view)}`),
+    inShell("Enqueue a message", `outbox enqueue --kind test --to me --text hello${naming.flags}`),
+    inShell("Deliver it", `outbox run${runnerFlags(view)}`),
   ];
 }
 

@@ -70,6 +70,7 @@ export default defineCommand<Arguments>({
       { line: "outbox jobs", description: "See how your jobs are doing" },
       { line: "outbox jobs backup", description: "See when a job ran, and when it failed" },
       { line: "outbox jobs mute backup --for 1d", description: "Hear nothing of a job for a day" },
+      { line: "outbox jobs unmute backup", description: "End its mute early" },
       { line: "outbox jobs forget backup", description: "Remove a job that no longer runs" },
     ],
     exits: [1, 65, 74, 75, 77, 78],

@@ -1,6 +1,6 @@
 /**
  * `outbox send`: stores a person's message, and makes the first attempt as `enqueue --now` does.
- * The settings are read after stdin has ended, so that no mistake in them can kill the job in front.
+ * It reads the settings after stdin has ended, so that no mistake in them kills the job in front.
  */
 import { defineCommand } from "citty";
 import { enqueueSettings } from "../../app/database/settings.ts";

@@ -166,6 +166,6 @@ async function failingFix(
 }
 
 export function printNoMessage(opened: readonly OpenSource[], io: Io): void {
-  const send = `outbox send hello${scopeFlags(opened)}`;
-  printNotes([{ why: "No messages yet.", fixes: [inShell("Send one", send)] }], io);
+  const enqueue = `outbox enqueue --kind test --to me --text hello${scopeFlags(opened)}`;
+  printNotes([{ why: "No messages yet.", fixes: [inShell("Enqueue one", enqueue)] }], io);
 }

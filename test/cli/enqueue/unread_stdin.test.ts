@@ -1,10 +1,11 @@
 /**
- * `enqueue` refuses to drop input that was connected for it, stores an alarm whose stdin belongs to
- * another command, and never touches that stdin. test/system/unread_stdin.test.ts has other shells,
- * cron and sshd.
+ * `enqueue` stores a message whatever its stdin is, warns of unread data, and never touches that
+ * data. test/system/stdin.test.ts has other shells, cron and sshd.
  */
 import { expect } from "bun:test";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { onTerminal } from "../../../scripts/docs/terminal.ts";
 import { BINARY } from "../../support/home.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 import { rareTest, test, testMatrix } from "../../support/matrix.ts";
@@ -27,28 +28,25 @@ function station(routes: object = {}) {
   return home;
 }
 
-/** Without /proc, outbox cannot tell who connected stdin. */
-const IS_LINUX = process.platform === "linux";
-const REFUSED = IS_LINUX ? "refused" : "warned";
-/** A program that stays the parent of its command. */
-const WRAPPER = IS_LINUX ? "timeout 60" : "/usr/bin/time -o /dev/null";
-
 testMatrix(3, [
-  ["--kind any --to me --title Disk", REFUSED],
+  ["--kind any --to me --title Disk", "warned"],
   ["--kind any --to me --text ''", "stored"],
-  ["--kind envelope --to me", REFUSED],
-  ["--kind any --to me --now", REFUSED],
-  ["--kind elsewhere --to me", REFUSED],
-  ["--kind hook --to me", REFUSED],
+  ["--kind envelope --to me", "warned"],
+  ["--kind any --to me --now", "warned"],
+  ["--kind elsewhere --to me", "warned"],
+  ["--kind hook --to me", "warned"],
   ["--kind any --to me --body {}", "stored"],
 ])("enqueue %s at the end of a pipeline is %s", async (flags, outcome) => {
   using home = station();
   expectOutcome(home, await home.sh(pipeline(`outbox enqueue --quiet ${flags}`)), outcome);
 });
 
-test("a pipeline whose command has printed nothing yet is refused", async () => {
+test("a pipe that is still empty gets a warning only on a terminal", async () => {
   using home = station();
-  expectOutcome(home, await home.sh(slowPipeline(ALARM)), IS_LINUX ? "refused" : "stored");
+  expectOutcome(home, await home.sh(slowPipeline(ALARM)), "stored");
+  const env = home.env({ PATH: `${dirname(BINARY)}:/usr/bin:/bin` });
+  const { text } = await onTerminal(`rm sync; ${slowPipeline(ALARM)}`, home.home, env);
+  expect(text).toContain("stdin is not read");
 });
 
 test("a while read loop stores an alarm for every line", async () => {
@@ -60,23 +58,11 @@ test("a while read loop stores an alarm for every line", async () => {
   expect(home.rows().map((row) => row.deliver_to)).toEqual(["a", "b"]);
 });
 
-rareTest.each(
-  [
-    ["a wrapper", pipeline(`${WRAPPER} ${ALARM}`)],
-    ["nested wrappers", pipeline(`env A=1 nice timeout 60 flock lock ${ALARM}`)],
-    ["the npm launcher", pipeline(`${BINARY.replace(/dist\/outbox$/, "bin/")}${ALARM}`)],
-    ["a redirected file", `bash -c '${ALARM} < in; exit $?'`],
-    ["a file without a size", `bash -c '${ALARM} < /proc/uptime; exit $?'`],
-    ["a here-string", `bash -c '${ALARM} <<< full; exit $?'`],
-  ].filter(() => IS_LINUX),
-)("the input is refused with %s", async (_, script) => {
-  using home = station();
-  expectOutcome(home, await home.sh(script), "refused");
-});
-
 rareTest.each([
+  ["a redirected file", `${ALARM} < in`],
+  ["a here-string", `bash -c '${ALARM} <<< full; exit $?'`],
+  ["the end of a subshell behind a pipe", pipeline(`sh -c 'false || ${ALARM}'`)],
   ["a loop behind a pipe", `cat in | while read -r _; do ${ALARM}; break; done`],
-  ["a wrapper in a loop", `cat in | while read -r _; do ${WRAPPER} ${ALARM}; break; done`],
   ["a group", `cat in | { read -r _; ${ALARM}; exit $?; }`],
   ["a subshell that has read a line", `bash -c '(read -r _; exec ${ALARM}) < in; exit $?'`],
   ["a script that runs its arguments", pipeline(`sh -c 'read -r _; "$@"; :' sh ${ALARM}`)],
@@ -115,7 +101,7 @@ rareTest("the message of a program that feeds stdin is stored with a warning", a
 testMatrix(1, [
   ["its own stdin", ALARM, "stored"],
   ["its own stdin through inbox run", `outbox inbox run -- ${ALARM}`, "stored"],
-  ["a pipeline", pipeline(ALARM), REFUSED],
+  ["a pipeline", pipeline(ALARM), "warned"],
 ])("in a delivery command, enqueue with %s", async (_, script, outcome) => {
   const line = `{ ${script.replaceAll("outbox ", `"${BINARY}" `)}; } 2> said; echo $? > code`;
   using home = station({ first: { notify_template: sh(line) } });
@@ -125,13 +111,10 @@ testMatrix(1, [
   expectOutcome(home, { code: Number(home.lines("code")[0]), stderr }, outcome);
 });
 
-rareTest.each([
-  ["refuses a pipeline", pipeline(ALARM), IS_LINUX ? 2 : 0],
-  ["stores the alarm of a loop", `while read -r _; do ${ALARM} || exit; done < in`, 0],
-])("with a mistake in the settings, enqueue %s", async (_, script, code) => {
+rareTest("with a mistake in the settings, the alarm of a pipeline is stored too", async () => {
   using home = station().settingsText("dispatch: { stdin text }");
-  expect(await home.sh(script)).toMatchObject({ code });
-  expect(existsSync(home.database)).toBe(code === 0);
+  expect(await home.sh(pipeline(ALARM))).toMatchObject({ code: 0 });
+  expect(home.rows()).toHaveLength(1);
 });
 
 testMatrix(1, [

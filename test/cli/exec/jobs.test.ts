@@ -119,7 +119,7 @@ rareTest("only a success postpones the time at which a job is overdue", async ()
     states.push((await listed(job.home))[0]?.["state"]);
   }
   expect(states).toEqual(["failing", "failing", "overdue", "ok", "failing"]);
-  await job.fails(DAY, { overdueS: undefined });
+  await job.fails(DAY, { overdueS: "off" });
   expect(await listed(job.home)).toMatchObject([{ state: "failing", overdue_at: null }]);
 });
 

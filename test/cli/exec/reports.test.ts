@@ -47,7 +47,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
   });
 
   rareTest(
-    "only a success after a tenth moves the alert, and a run without the flag disarms it",
+    "only a success after a tenth moves the alert, and --overdue off disarms it",
     async () => {
       await using job = await monitored(engine, { overdueS: 10 * HOUR });
       await job.succeeds();
@@ -57,7 +57,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
       const moved = await job.armed();
       expect(moved).toHaveLength(1);
       expect(moved).not.toEqual([1]);
-      await job.fails(0, { overdueS: undefined });
+      await job.fails(0, { overdueS: "off" });
       expect([await job.armed(), job.warnings]).toEqual([[], []]);
     },
   );
@@ -72,7 +72,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await job.armed()).toHaveLength(1);
   });
 
-  rareTest.each([DAY, undefined])(
+  rareTest.each([DAY, undefined, "off"])(
     "an alert gets one recovery, with --overdue %p",
     async (overdueS) => {
       await using job = await monitored(engine, { overdueS: DAY });
@@ -108,7 +108,9 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
       await using job = await monitored(engine);
       await job.fails(0, { overdueS: DAY });
       rmSync(job.states, { recursive: true });
-      expect(await job.fails(0, { graceS: HOUR })).toMatchObject({ event: "failed" });
+      expect(await job.fails(0, { graceS: HOUR, overdueS: "off" })).toMatchObject({
+        event: "failed",
+      });
       expect(await job.armed()).toEqual([]);
       rmSync(job.states, { recursive: true });
       expect(await job.succeeds()).toMatchObject({ event: "recovered" });

@@ -20,6 +20,7 @@ import { sh, until, Workstation } from "../../support/workstation.ts";
  * new command is missing here.
  */
 const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
+  send: [["send", "hi"]],
   enqueue: [
     ["enqueue", "--kind", "k", "--to", "d"],
     ["enqueue", "--kind", "k", "--to", "d", "--now"],

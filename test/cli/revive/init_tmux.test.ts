@@ -348,3 +348,40 @@ test("--watch names config route only while alerts go to the file", async () => 
   await desk.runLine("config route ntfy https://ntfy.example/builds --kind dead_letter");
   expect(await watch()).not.toContain("config route");
 });
+
+async function wakeCommand(desk: Desk): Promise<string | undefined> {
+  const { settings } = await readSettings({ env: desk.env(), uid: process.getuid?.() ?? 0 });
+  return settings.dispatch.routes.get("revival_ping")?.notify_template?.[0];
+}
+
+test.each(["new", "existing", "linked"])(
+  "the route of %s settings moves with the home",
+  async (sort) => {
+    using desk = new Desk();
+    if (sort !== "new") await desk.runLine("init");
+    if (sort === "linked") {
+      renameSync(desk.settingsFile, desk.file("dotfile.yaml"));
+      symlinkSync("../../dotfile.yaml", desk.settingsFile);
+    }
+    await desk.runLine("init --agents --add");
+    expect(await wakeCommand(desk)).toBe(desk.script);
+
+    using moved = new Desk();
+    await desk.sh(`cp -a . ${moved.home}`);
+    expect(await wakeCommand(moved)).toBe(moved.script);
+  },
+);
+
+test.each([
+  ["gone/wake-tmux", 0],
+  ["bin/wake-tmux", 1],
+  ["gone/my-script", 1],
+])("--add with a route that runs %s exits %d", async (name, code) => {
+  using desk = new Desk();
+  writeFileSync(desk.file("bin/wake-tmux"), "#!/bin/sh\n", { mode: 0o700 });
+  const route = `      notify_template: ["${desk.file(name)}"]\n      timeout: 41s # mine\n`;
+  desk.settingsText(`dispatch:\n  routes:\n    revival_ping:\n${route}`);
+  await desk.runLine("init --agents --add", { code });
+  expect(await wakeCommand(desk)).toBe(code === 0 ? desk.script : desk.file(name));
+  expect(readFileSync(desk.settingsFile, "utf8")).toContain("timeout: 41s # mine");
+});

@@ -122,6 +122,7 @@ describe("placeholderValue()", () => {
     body: '{"n":9007199254740993,"text":"hi","n":1.0}',
     text: "hi",
     title: "revival_ping",
+    slack_summary: "hi",
     dedup_key: "day-1",
     correlation_id: "corr",
     created_at: "1970-01-01T00:00:01.000Z",

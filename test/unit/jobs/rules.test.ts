@@ -1,5 +1,6 @@
 /** Which failed run the overdue alert names. */
 import { expect, test } from "bun:test";
+import { addressOf } from "../../../src/jobs/recipient.ts";
 import { newAlert } from "../../../src/jobs/rules.ts";
 import type { FailedRun } from "../../../src/jobs/state.ts";
 
@@ -10,14 +11,16 @@ const LATEST: FailedRun = { endedAt: NOW, exitCode: 2, signal: null };
 
 /** Returns the failure that the alert names after a further one. */
 function namedAfter(succeededAt: number): FailedRun | undefined {
-  const alert = { armedAt: 0, dueAt: OVERDUE_S, isOrdered: false, address: "a", failure: FIRST };
+  const recipient = { kind: "note", to: "me" };
+  const address = addressOf(recipient);
+  const alert = { armedAt: 0, dueAt: OVERDUE_S, isOrdered: false, address, failure: FIRST };
   const state = {
     alert,
     lastSuccess: { endedAt: succeededAt, durationS: 1 },
     mayHaveWaitingAlert: true,
     mayHaveWaitingReport: false,
   };
-  const run = { isSuccess: false, failure: LATEST, report: undefined, address: "a", now: NOW };
+  const run = { isSuccess: false, failure: LATEST, report: undefined, recipient, now: NOW };
   return (newAlert(OVERDUE_S, state, run) ?? alert).failure;
 }
 

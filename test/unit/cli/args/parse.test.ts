@@ -202,6 +202,10 @@ describe("parse() refuses", () => {
   });
 });
 
+/** Returns the first command of outbox in a pipeline. */
+const ownPart = (line: string): string =>
+  line.split(" | ").find((part) => part.startsWith("outbox ")) ?? "";
+
 describe("the command definitions", () => {
   test.each(COMMANDS.map((command) => [command.name, command] as const))(
     "%s is coherent",
@@ -213,7 +217,7 @@ describe("the command definitions", () => {
         expect(Object.hasOwn(COMMON, flag)).toBe(group === "Common");
       expect(`${command.usage} `).toStartWith(`${command.name} `);
       for (const { line } of command.examples)
-        expect(line).toMatch(new RegExp(`^outbox (help )?${command.name}\\b|^outbox help`));
+        expect(ownPart(line)).toMatch(RegExp(`^outbox (help )?${command.name}\\b|^outbox help`));
       expect(command.description).not.toEndWith(".");
       // Whoever opens files refuses a path that lost bytes, from --db and --config on.
       if (command.exits.length > 0) expect(command.exits).toContain(65);
@@ -223,7 +227,7 @@ describe("the command definitions", () => {
   test.each(COMMANDS.flatMap((command) => command.examples.map(({ line }) => [line] as const)))(
     "the example %p is understood",
     (line) => {
-      const words = [...line.replace(/ \| .*/, "").matchAll(/'([^']*)'|(\S+)/g)].map(
+      const words = [...ownPart(line).matchAll(/'([^']*)'|(\S+)/g)].map(
         (match) => match[1] ?? match[2] ?? "",
       );
       expect(refusal(...words.slice(1))).toBe("accepted: run");

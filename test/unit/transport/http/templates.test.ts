@@ -2,6 +2,7 @@
 import { afterAll, describe, expect } from "bun:test";
 import * as fc from "fast-check";
 import { join } from "node:path";
+import { cutMiddle, sizeOf } from "../../../../src/core/cut.ts";
 import { directory, removeAll, write } from "../../settings/scratch.ts";
 import { ID, message, receiver, SEND, transport } from "./receiver.ts";
 import { rareTest, test } from "../../../support/matrix.ts";
@@ -131,16 +132,13 @@ test("only text written in the settings has placeholders", async () => {
 describe("max_text", () => {
   const limits = fc.record({ size: fc.integer({ min: 10, max: 40 }), isBytes: fc.boolean() });
 
-  rareTest("keeps as many whole characters as fit, wherever the text goes", () =>
+  rareTest("cuts the middle, wherever the text goes", () =>
     fc.assert(
       fc.property(texts, limits, async (given, { size, isBytes }) => {
         const text = given.toWellFormed();
-        const fits = (each: string) => (isBytes ? Buffer.byteLength(each) : each.length) <= size;
-        const ends = Array.from(new Intl.Segmenter().segment(text), ({ index }) => index);
+        const unit = isBytes ? "bytes" : "characters";
         const expected = (around: string) =>
-          [text, ...ends.toReversed().map((end) => `${text.slice(0, end)}…`)]
-            .map((each) => around + each + around)
-            .find(fits) ?? "";
+          around + cutMiddle(text, { size: size - 2 * sizeOf(around, unit), unit }) + around;
         const max_text = isBytes ? `${size}B` : size;
         const url = `${server.url}/?a=1&q=%C3%A9{text}é&b=2`;
         const http = { max_text, url, headers: { Title: "é{text}é" }, body: { a: "é{text}é" } };
@@ -157,14 +155,14 @@ describe("max_text", () => {
 
   test.each([
     ["{text}", "0123456789", "0123456789"],
-    ["{text}", "0123456789a", "012345678…"],
-    ["{text}|{text}", "0123456789", "012…|012…"],
+    ["{text}", "0123456789a", "01234…789a"],
+    ["{text}|{text}", "0123456789", "01…9|01…9"],
     ["{body.text}", "0123456789a", "0123456789a"],
     ["{body.long}: {text}", "hi", "abcdefghi…"],
     ["{text}: {body.long}", "hi", "hi: abcde…"],
     ["{text}: ${KEY}", "hi", "hi…"],
     ["{text}", `a${"\u0301".repeat(99)}`, "…"],
-    ["{text}", undefined, '{"long":"…'],
+    ["{text}", undefined, '{"lon…jk"}'],
   ])("10 makes %s with %j into %j", async (a, text, expected) => {
     const stored = { text, long: "abcdefghijk" };
     const { body } = await sent({ max_text: 10, body: { a } }, stored, { KEY: "SECRETSECRET" });
@@ -173,14 +171,14 @@ describe("max_text", () => {
 
   test("splits an endless cluster, but no code point", async () => {
     const text = `a${"\u{1d165}".repeat(200)}`;
-    const { body } = await sent({ max_text: 101, body: "text" }, { text });
-    expect(body).toBe(`${text.slice(0, 99)}…`);
+    const { body } = await sent({ max_text: 201, body: "text" }, { text });
+    expect(body).toBe(`${text.slice(0, 99)}…${text.slice(-100)}`);
   });
 
   test("and form under `to` replace the settings beside it", async () => {
     const to = { me: { max_text: 3, form: { a: "{text}" } } };
     const { body } = await sent({ max_text: 5, body: "text", to }, { text: "abcdef" });
-    expect(body).toBe("a=ab%E2%80%A6");
+    expect(body).toBe("a=a%E2%80%A6f");
     const reverse = { form: { a: 1 }, to: { me: { body: "text" } } };
     expect((await sent(reverse, { text: "abc" })).body).toBe("abc");
   });

@@ -1,0 +1,126 @@
+/** A run without `--overdue`, such as one by hand, keeps the job's alert. */
+import { describe, expect } from "bun:test";
+import { rmSync } from "node:fs";
+import { withBody } from "../../../src/core/envelope.ts";
+import { ordinaryIf, rareTest } from "../../support/matrix.ts";
+import { DAY, HOUR, monitored } from "./monitored.ts";
+
+type Job = Awaited<ReturnType<typeof monitored>>;
+
+const CRON = { overdueS: DAY, kind: "page", to: "ops" };
+const HOOK = "https://hooks.example/s3cret";
+
+async function armedAlerts({ home, armed }: Job) {
+  const shown = (await armed()).map((seq) => home.runLine(`show --json ${String(seq)}`));
+  return (await Promise.all(shown)).map((line) => {
+    const { kind, deliver_to, body } = withBody(JSON.parse(line));
+    const dueInH = Math.round((body.at - Date.now() / 1_000 - home.aheadS) / HOUR);
+    return { kind, to: deliver_to, overdueS: body.overdue_s, dueInH };
+  });
+}
+
+describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
+  const test = ordinaryIf(engine === "SQLite");
+
+  test("a success by hand postpones the alert, with its period, kind and destination", async () => {
+    await using job = await monitored(engine);
+    await job.succeeds(0, CRON);
+    await job.pass(10 * HOUR);
+    await job.succeeds();
+    expect([await armedAlerts(job), job.warnings]).toEqual([[{ ...CRON, dueInH: 26 }], []]);
+
+    await job.pass(25 * HOUR);
+    expect(await job.home.runLine("jobs")).toMatch(/^job +overdue /m);
+  });
+
+  rareTest(
+    "a failure by hand leaves the alert its time, and reports as its own flags say",
+    async () => {
+      await using job = await monitored(engine);
+      await job.succeeds(0, CRON);
+      await job.pass(10 * HOUR);
+      await job.fails(0, { to: "desk" });
+      expect(await armedAlerts(job)).toEqual([{ ...CRON, dueInH: 16 }]);
+      expect(await job.home.listField("deliver_to", "--kind note")).toEqual(["desk"]);
+    },
+  );
+
+  rareTest.each(["off", "forget"])("after %s, a run by hand arms nothing", async (how) => {
+    await using job = await monitored(engine);
+    await job.succeeds(0, CRON);
+    if (how === "off") await job.succeeds(0, { overdueS: "off" });
+    else await job.home.runLine(`jobs forget job${job.db ? ` --db ${job.db}` : ""}`);
+    await job.succeeds(10 * HOUR);
+    expect(await job.armed()).toEqual([]);
+    expect(JSON.parse(await job.home.runLine("jobs --json")).overdue_at).toBeNull();
+  });
+
+  rareTest(
+    "a URL stays out of the state file, and only a role that cannot read loses it",
+    async () => {
+      await using job = await monitored(engine);
+      await job.succeeds(0, { ...CRON, to: HOOK });
+      expect((await job.home.sh(`cat ${job.states}/*`)).stdout).not.toContain("s3cret");
+
+      await job.pass(10 * HOUR);
+      await job.succeeds();
+      const isKnown = engine !== "the enqueue role";
+      expect(await armedAlerts(job)).toMatchObject([{ to: isKnown ? HOOK : "me", overdueS: DAY }]);
+      expect(job.warnings).toEqual(isKnown ? [] : [expect.stringContaining("unknown here")]);
+    },
+  );
+});
+
+rareTest("the alert is kept after its job's file is lost", async () => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  rmSync(job.states, { recursive: true });
+  await job.succeeds(10 * HOUR);
+  expect(await armedAlerts(job)).toEqual([{ ...CRON, dueInH: 26 }]);
+  expect(await job.home.runLine("jobs")).toMatch(/^job +ok .* 23h59m/m);
+});
+
+rareTest.each([false, true])("a sent alert is armed again; purged: %p", async (isPurged) => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  await job.pass(2 * DAY);
+  expect(await job.received()).toBe("is overdue");
+  if (isPurged) await job.home.runLine("purge --status delivered");
+  await job.succeeds();
+  expect(await job.received()).toBe("is overdue,recovered");
+  expect(await armedAlerts(job)).toEqual([{ ...CRON, dueInH: 26 }]);
+});
+
+rareTest.each(["off", "forget"])("a sent alert that %s has ended stays ended", async (how) => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  await job.pass(2 * DAY);
+  expect(await job.received()).toBe("is overdue");
+  if (how === "off") await job.fails(0, { overdueS: "off" });
+  else await job.home.runLine("jobs forget job");
+  await job.succeeds(HOUR);
+  await job.succeeds(HOUR);
+  expect(await job.armed()).toEqual([]);
+});
+
+rareTest("a cancelled alert stays disarmed until a run has the flag", async () => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  await job.home.runLine("cancel 1");
+  await job.succeeds(10 * HOUR);
+  expect(await job.armed()).toEqual([]);
+  await job.succeeds(0, CRON);
+  expect(await job.armed()).toHaveLength(1);
+});
+
+rareTest("the flag takes off as a value, and asks for it instead of 0", async () => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  const exec = (value: string) => job.home.sh(`outbox exec --name job --overdue ${value} -- true`);
+  expect(await exec("0")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("--overdue off"),
+  });
+  expect(await exec("off")).toEqual({ code: 0, stdout: "", stderr: "" });
+  expect(await job.armed()).toEqual([]);
+});

@@ -292,7 +292,7 @@ test("a report has expired when that of the next hour comes, so that never two w
 });
 
 test("the dead man's switch fires only when its last delay is over, and can be rearmed", () => {
-  const page = "docs/jobs.md";
+  const page = "docs/recipes.md";
   using reader = readerOf(page);
   expect(firstWrong(reader, blocksOf(textOf(page)).slice(0, 1))).toBeNull();
   const arm = blockWith(page, "--delay 25h").text;

@@ -12,7 +12,7 @@ import { type MessageOrigin, originRecord } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
 import { occurrenceOf } from "./stored_text.ts";
-import { bytesOf, isConnectionUrl, splitPassword } from "./text.ts";
+import { bytesOf, isConnectionUrl, splitPassword, withoutColours } from "./text.ts";
 import { validTraceparent } from "./traceparent.ts";
 
 /** The command that the settings name for a kind. */
@@ -156,7 +156,9 @@ const SUMMARY_LIMIT = { size: 200, unit: "characters" } as const;
 /** Returns the title and the start of the text, on one line. Without either, the kind is the title. */
 function summaryOf(body: string, kind: string): string {
   const whole = textOf(body);
-  const text = whole.replace(/[\s\p{Cc}]+/gu, " ").trim();
+  const text = withoutColours(whole)
+    .replace(/[\s\p{Cc}]+/gu, " ")
+    .trim();
   const hasOwnText = whole !== body && text !== "";
   const title = titleOf(body) ?? (hasOwnText ? null : kind);
 

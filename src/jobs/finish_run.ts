@@ -38,6 +38,7 @@ export async function finishRun(job: MonitoredJob, run: JobRun, deps: FinishDeps
   // What an error would mean at each step.
   let consequence =
     resultOf(job, run) === "succeeded" ? UNREPORTABLE : "the failure was not reported";
+  let isRecorded = false;
   try {
     const recorder = noteRun(host, job, run);
     const context = deps.context();
@@ -54,11 +55,14 @@ export async function finishRun(job: MonitoredJob, run: JobRun, deps: FinishDeps
       throw error;
     });
 
+    isRecorded = true;
     consequence = "cannot check for a runner";
     const isReportWaiting = !(await sendReport(recorded, context, deps, sendDirectly));
     await checkDelivery(job, recorded, isReportWaiting, context);
   } catch (error) {
     host.warn(`${consequence}: ${errorText(error)}`);
+    if (job.overdueS === "off" && !isRecorded)
+      host.warn("the overdue alert is not disarmed, so repeat --overdue off when that is fixed");
   }
 }
 

@@ -75,6 +75,8 @@ function stateOf(file: JobStateFile, { name, host }: MuteChange, context: Contex
   return { name, host: host.name, firstHost: host.firstName, keyHost };
 }
 
+const JOBS_PLACE = "add the --db or --config that it runs with";
+
 /** Returns the new alert; undefined if the present one stays. */
 async function moveAlert(
   context: Context,
@@ -85,18 +87,20 @@ async function moveAlert(
   const source = sourcesOf(context, loaded.settings).find(
     ({ path }) => databaseHash(path) === fromFile.database,
   );
-  if (source === undefined) {
-    const hint = "add the --db or --config that it runs with";
-    throw new OutboxError("settings", "the job uses another database", hint);
-  }
+  if (source === undefined)
+    throw new OutboxError("settings", "the job uses another database", JOBS_PLACE);
 
   const entry = await openEntry(openOptions(source, context), context);
   try {
-    const state = await withStoredMessages(fromFile, job, entry, context);
+    const database = { entry, hash: databaseHash(source.path) };
+    const state = await withStoredMessages(fromFile, job, database, context);
     const { alert } = state;
     const dueAt = alert && dueAfterMute(alert, state);
     if (alert === undefined || dueAt === undefined) return undefined;
     if (await mayHaveBeenSent(state, entry, context.clock.now())) return undefined;
+
+    if (state.isAlertElsewhere === true)
+      throw new OutboxError("permission", "the job uses another role", JOBS_PLACE);
 
     const requests = new JobRequests(job, context, loaded);
     const recipient = keptRecipient(alert, requests.recipient, context);

@@ -33,13 +33,12 @@ import {
   isMuted,
   newAlert,
   overduePeriod,
-  periodOf,
   recoveryOf,
   reportOfFailure,
   reportOfSuccess,
 } from "./rules.ts";
 import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "./state.ts";
-import { type StoredState, withStoredMessages } from "./stored_state.ts";
+import { type JobDatabase, type StoredState, withStoredMessages } from "./stored_state.ts";
 
 /** Where the reports of a job are stored and sent. */
 export interface ReportRoute {
@@ -55,6 +54,10 @@ export interface RecordedRun {
   /** The report, which is stored but has not been attempted; undefined if none was due. */
   readonly report: { readonly request: CheckedRequest; readonly answer: Answer } | undefined;
 }
+
+const MISSED_ALERT =
+  "the job's overdue alert stays as it is, because another database or role has it; " +
+  "add the --db, --source or --config that the job runs with";
 
 /** Noting a run needs none of the flags and settings, any of which may be invalid. */
 type RecorderHost = HostProcess & Pick<Context, "warn">;
@@ -82,7 +85,8 @@ export async function recordRun(
 ): Promise<RecordedRun> {
   const entry = await openEntry(createOptions(database, context), context);
   try {
-    const report = await recorder.enqueueMessages(entry, requests);
+    const hash = databaseHash(database.path);
+    const report = await recorder.enqueueMessages({ entry, hash }, requests);
     if (report === undefined) await entry.checkWritable();
     await new ReservedKind(database.path, requests.recipient.kind, context).learnFrom(entry);
     return { loaded, ...requests.recipient, report };
@@ -138,17 +142,20 @@ export class RunRecorder {
   }
 
   noteDatabase(path: string): void {
-    if (this.job.name === undefined) return;
+    // Only the database can tell whether such a run has reached the alert.
+    const mayMissAlert = typeof this.job.overdueS !== "number" && this.before.alert !== undefined;
+    if (this.job.name === undefined || mayMissAlert) return;
     const database = databaseHash(path);
     if (database !== this.noted.database) this.save({ database }, { warns: false });
   }
 
   async enqueueMessages(
-    entry: EnqueueStore,
+    database: JobDatabase,
     requests: JobRequests,
   ): Promise<RecordedRun["report"]> {
     const { context, job, marks } = this;
-    const fromDatabase = await withStoredMessages(this.before, job, entry, context);
+    const { entry } = database;
+    const fromDatabase = await withStoredMessages(this.before, job, database, context);
     let state = marks.withDirectReport(fromDatabase);
     this.known = state;
     state = await this.withoutUnsentAlert(entry, requests, state);
@@ -167,18 +174,21 @@ export class RunRecorder {
     let { alert } = state;
     try {
       // An overlapping run may have armed an alert in front of this report.
-      if (report !== undefined) state = await withStoredMessages(this.before, job, entry, context);
+      if (report !== undefined)
+        state = await withStoredMessages(this.before, job, database, context);
       alert = await this.updateAlert(entry, requests, state, report);
     } catch (error) {
       context.warn(`cannot update the overdue alert: ${errorText(error)}`);
     }
 
+    if (this.missesAlert(state)) context.warn(MISSED_ALERT);
+
     const lastReport = report ?? state.lastReport;
     const succeededAt = this.result === "succeeded" ? context.clock.now() : state.succeededAt;
     if (lastReport !== undefined || alert !== undefined || this.found !== "missing") {
       const warns = this.result === "failed" || report !== undefined || alert !== undefined;
-      const overdue = this.overdueTime(alert);
-      this.save({ succeededAt, lastReport, alert, mutedRecovery, ...overdue }, { warns });
+      const ofAlert = this.alertFacts(alert, state, database.hash);
+      this.save({ succeededAt, lastReport, mutedRecovery, ...ofAlert }, { warns });
     }
     if (report?.event === "failed" && !this.isFileWritable) marks.noteUnfiledReport(report);
     return stored;
@@ -233,12 +243,29 @@ export class RunRecorder {
     return isMutedSuccess ? recoveryOf(state, now) : state.mutedRecovery;
   }
 
-  /** A run without `--overdue` has noted the time by the file's alert, which may be stale. */
-  private overdueTime(alert: OverdueAlert | undefined): Pick<JobState, "overdueAt"> {
+  /** Whether the run leaves the alert alone, because it lacks the job's database or role. */
+  private missesAlert({
+    isAlertElsewhere = false,
+    mayHaveWaitingAlert,
+    isEnqueueRole,
+  }: StoredState): boolean {
+    const { overdueS } = this.job;
+    const canCancel = overdueS === "off" && mayHaveWaitingAlert && isEnqueueRole !== true;
+    return isAlertElsewhere && typeof overdueS !== "number" && !canCancel;
+  }
+
+  /** Returns what the file must say about the alert. So far it has gone by the alert that it had. */
+  private alertFacts(alert: OverdueAlert | undefined, state: StoredState, hash: string): JobState {
     const { job, run, before } = this;
-    if (job.name === undefined || job.overdueS !== undefined) return {};
-    const isSuccess = this.result === "succeeded";
-    return { overdueAt: overdueAtAfter(before, alert && periodOf(alert), run.endedAt, isSuccess) };
+    if (job.name === undefined) return { alert };
+    if (this.missesAlert(state)) return { overdueAt: before.overdueAt };
+
+    const overdueS = overduePeriod(job, alert);
+    return {
+      alert: alert && { ...alert, isOfEnqueueRole: state.isEnqueueRole },
+      database: hash,
+      overdueAt: overdueAtAfter(before, overdueS, run.endedAt, this.result === "succeeded"),
+    };
   }
 
   /** Arms, moves or disarms the overdue alert. Returns the alert that counts from now on. */
@@ -249,6 +276,8 @@ export class RunRecorder {
     report: JobReport | undefined,
   ): Promise<OverdueAlert | undefined> {
     const { job, context } = this;
+    if (this.missesAlert(state)) return state.alert;
+
     const kept = job.overdueS === undefined ? state.alertInForce : undefined;
     const overdueS = overduePeriod(job, kept);
     if (overdueS === undefined) {

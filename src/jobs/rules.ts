@@ -99,25 +99,25 @@ export function periodOf({ overdueS, dueAt, armedAt }: OverdueAlert): number {
   return overdueS ?? Math.max(1, Math.round((dueAt - armedAt) / OVERDUE_FACTOR));
 }
 
-/** Returns the period that counts for a run: that of its flag, or else that of the job's alert. */
+/** Returns the period of a run's `--overdue`, or else that of the alert that it keeps. */
 export function overduePeriod(
   { overdueS }: JobFlags,
-  alert: OverdueAlert | undefined,
+  kept: OverdueAlert | undefined,
 ): number | undefined {
-  return overdueS === "off" ? undefined : (overdueS ?? (alert && periodOf(alert)));
+  return typeof overdueS === "number" ? overdueS : kept && periodOf(kept);
 }
 
 /** A run ends this long before its alert is armed, at most. */
 const ARMED_WITHIN_S = 60;
 
 /** Returns when an alert is due under the job's present mute; undefined if it keeps its time. */
-export function dueAfterMute(alert: OverdueAlert, state: JobState): number | undefined {
-  const { overdueAt, mutedUntil = 0 } = state;
+export function dueAfterMute(alert: OverdueAlert, state: StoredState): number | undefined {
+  const { overdueAt, mutedUntil = 0, isAlertPostponed = false } = state;
   const lateS = periodOf(alert) * (OVERDUE_FACTOR - 1);
   const dueAt = Math.max(mutedUntil, overdueAt === undefined ? alert.dueAt : overdueAt + lateS);
-  const isInPlace =
-    mutedUntil - CLOCK_SLACK_S <= alert.dueAt && alert.dueAt <= dueAt + ARMED_WITHIN_S;
-  return isInPlace ? undefined : dueAt;
+  const isTooEarly = alert.dueAt < mutedUntil - CLOCK_SLACK_S;
+  const isTooLate = alert.dueAt > dueAt + ARMED_WITHIN_S && !isAlertPostponed;
+  return isTooEarly || isTooLate ? dueAt : undefined;
 }
 
 interface RunFacts {

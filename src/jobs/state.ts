@@ -34,7 +34,7 @@ export interface JobHistory {
   readonly host?: string | undefined;
   /** The host name in the name of its file, if that is a different one. */
   readonly firstHost?: string | undefined;
-  /** The result of `databaseHash`; unknown until a run could read its settings. */
+  /** The `databaseHash` of its alert, or else of its last run that could read the settings. */
   readonly database?: string | undefined;
   /** The oldest first. */
   readonly runs?: readonly RunRecord[] | undefined;
@@ -63,6 +63,8 @@ export interface OverdueAlert {
   readonly address: string;
   /** The file lacks this if the destination is a URL, and so do the files of older releases. */
   readonly recipient?: Recipient | undefined;
+  /** Set if a role that may only enqueue has armed it. Such a role can replace only its own. */
+  readonly isOfEnqueueRole?: boolean | undefined;
   /** The `--overdue` that gave it its time. The files of 0.11.0 and 0.10.0 lack it. */
   readonly overdueS?: number | undefined;
   /** The run that it names, if one has failed since the last success. */
@@ -122,6 +124,7 @@ function stateSchema(): v.GenericSchema<JobState> {
         isOrdered: v.boolean(),
         address: v.string(),
         recipient: v.optional(v.object({ kind: v.string(), to: v.string() })),
+        isOfEnqueueRole: v.optional(v.boolean()),
         overdueS: v.optional(time),
         failure: v.optional(v.object({ endedAt: time, ...ending })),
       }),

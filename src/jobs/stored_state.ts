@@ -16,6 +16,11 @@ export interface StoredState extends JobState {
   readonly mayHaveWaitingAlert: boolean;
   /** The alert that a run without `--overdue` continues, even if it was sent long ago. */
   readonly alertInForce?: OverdueAlert | undefined;
+  /** Set if the file's alert is in another database, or a replacement would change its role. */
+  readonly isAlertElsewhere?: boolean;
+  /** Set if a runner has postponed the alert after a gap. */
+  readonly isAlertPostponed?: boolean;
+  readonly isEnqueueRole?: true;
   /** False only if it is certain that the last report is not waiting to be sent. */
   readonly mayHaveWaitingReport: boolean;
   /** The ID of the overdue alert, if that is waiting for its first attempt. */
@@ -24,17 +29,26 @@ export interface StoredState extends JobState {
   readonly isReportRefused?: boolean;
 }
 
+export interface JobDatabase {
+  readonly entry: EnqueueStore;
+  /** The result of `databaseHash`. */
+  readonly hash: string;
+}
+
 export async function withStoredMessages(
   fromFile: JobState,
   job: JobKeys & Pick<JobFlags, "name">,
-  entry: EnqueueStore,
+  { entry, hash }: JobDatabase,
   { clock }: HostProcess,
 ): Promise<StoredState> {
   const messages = await entry.messagesByKey([job.reportKey, job.alertKey]);
+  const wasArmedElsewhere = fromFile.alert !== undefined && (fromFile.database ?? hash) !== hash;
   if (messages === null)
     return {
       ...fromFile,
       alertInForce: fromFile.alert,
+      isAlertElsewhere: wasArmedElsewhere,
+      isEnqueueRole: true,
       mayHaveWaitingAlert: job.name !== undefined,
       mayHaveWaitingReport: true,
     };
@@ -65,6 +79,10 @@ export async function withStoredMessages(
     alert: isAnswered ? undefined : alert,
     // The message of a sent alert outlives `--overdue off` and `jobs forget`, but the file knows.
     alertInForce: isWaiting || fromFile.alert !== undefined ? alert : undefined,
+    // A database that has the alert under another path has only been moved.
+    isAlertElsewhere:
+      (wasArmedElsewhere && alertMessage === undefined) || fromFile.alert?.isOfEnqueueRole === true,
+    isAlertPostponed: alertMessage?.reason_summary === POSTPONED,
     mayHaveWaitingAlert: isWaiting,
     untriedAlertId: alertMessage && isUntried(alertMessage) ? alertMessage.id : undefined,
     mayHaveWaitingReport: isUnfinished(reportMessage),

@@ -2,7 +2,7 @@
 import { BUILT_IN_KINDS, DEFAULT_ADDRESS } from "../core/built_in_kinds.ts";
 import { sentFields } from "../core/http.ts";
 import { placeholdersIn } from "../core/template.ts";
-import { quoted } from "../core/text.ts";
+import { nearest, quoted } from "../core/text.ts";
 import {
   hasOwnTransport,
   policyFor,
@@ -11,16 +11,16 @@ import {
   type SettingsReadResult,
 } from "./settings.ts";
 
-type KnownRoutes = Pick<SettingsReadResult, "settings" | "lastNamedRoutes">;
+type KnownRoutes = Pick<SettingsReadResult, "settings" | "hiddenRoutes">;
 
 /** Returns the kind that these values of `--to` select in the absence of `--kind`, if any. */
 export function kindNamedBy(
   destinations: readonly string[],
-  { settings, lastNamedRoutes = [] }: KnownRoutes,
+  { settings, hiddenRoutes = [] }: KnownRoutes,
 ): string | undefined {
   const [name, ...others] = new Set(destinations);
   if (name === undefined || others.length > 0) return undefined;
-  return isNamedRoute(settings, name) || lastNamedRoutes.includes(name) ? name : undefined;
+  return isNamedRoute(settings, name) || hiddenRoutes.includes(name) ? name : undefined;
 }
 
 /** Whether a single `--to` with this name selects the route. */
@@ -29,18 +29,42 @@ export function isNamedRoute(settings: Settings, name: string): boolean {
   return route !== null && !needsDestination(route);
 }
 
+/**
+ * Returns the routes from which a mistake in the file may have taken the command or URL. Selecting
+ * one that never had any does no harm, because it then uses the default route's.
+ */
+export function routesWithoutTransport({ dispatch }: Settings): string[] {
+  return [...dispatch.routes].flatMap(([name, route]) =>
+    route === null || hasOwnTransport(route) || BUILT_IN_KINDS.includes(name) ? [] : name,
+  );
+}
+
 /** Explains the first destination that has the name of a route, although it selects none. */
 export function unselectedRouteWarning(
   destinations: readonly string[],
   settings: Settings,
 ): string | null {
-  const name = destinations.find((each) => routeMeantBy(settings, each) !== null);
+  const isLeftToOthers = (name: string): boolean => settings.dispatch.routes.get(name) === null;
+  const name = destinations
+    .flatMap((list) => list.split(","))
+    .find((each) => routeMeantBy(settings, each) !== null || isLeftToOthers(each));
   if (name === undefined) return null;
 
-  const reason = isNamedRoute(settings, name)
-    ? "only a single --to does; use one command for each route"
-    : `that needs a destination; use --kind ${quoted(name)} --to DEST`;
+  const kind = `--kind ${quoted(name)}`;
+  let reason = `that needs a destination; use ${kind} --to DEST`;
+  if (isLeftToOthers(name)) reason = `that is left to other runners; use ${kind}`;
+  if (isNamedRoute(settings, name)) reason = "it is not alone; use one command for each route";
   return `--to ${quoted(name)} does not select the route of that name, because ${reason}`;
+}
+
+/** Returns the route of which a destination may be a misspelling. */
+export function routeLike(destination: string, settings: Settings): string | null {
+  const names = [...settings.dispatch.routes.keys()];
+  if (names.includes(destination) || destination === settings.defaults.to) return null;
+  return nearest(
+    destination,
+    names.filter((name) => isNamedRoute(settings, name)),
+  );
 }
 
 function routeMeantBy(settings: Settings, name: string): RoutePolicy | null {

@@ -7,6 +7,7 @@ import { openSource, placeOfFile } from "./file.ts";
 import { SettingsFileError } from "./file_error.ts";
 import { type LastValid, stillValid } from "./last_valid.ts";
 import { examine, SettingsError } from "./mistakes.ts";
+import { routesWithoutTransport } from "./named_routes.ts";
 import {
   backoffOf,
   type SettingsLookup,
@@ -67,7 +68,7 @@ export function salvage(
   const salvaged = {
     ...reading,
     file,
-    lastNamedRoutes: last?.namedRoutes,
+    hiddenRoutes: [...(last?.namedRoutes ?? []), ...routesWithoutTransport(settings)],
     settings: { ...reading.settings, defaults, limits, dispatch },
   };
 

@@ -41,6 +41,7 @@ test.each([
   ["run --once --dry-run", "run"],
   ["run --once", "run"],
   ["enqueue --kind k --to d --now", "run"],
+  ["send --in 1h hi", "enqueue run"],
   ["inbox run 1 -- true", "run"],
   ["purge 1", "run"],
   ["purge --status delivered", "run"],

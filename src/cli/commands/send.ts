@@ -10,7 +10,9 @@ import { textBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { checkRequest } from "../../core/request.ts";
-import { limitsFor } from "../../settings/settings.ts";
+import { quoted } from "../../core/text.ts";
+import { routeLike } from "../../settings/named_routes.ts";
+import { limitsFor, type Settings } from "../../settings/settings.ts";
 import { completedAddress, givenAddress } from "../args/address.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
@@ -84,7 +86,7 @@ async function run(args: Args, io: Io): Promise<number> {
 
   const readsStdin = args.words.length === 0 && hasInput(io);
   const input = readsStdin ? readLongText(io) : givenText(args.words.join(" "));
-  if (isSkipped(input, { title, readsStdin, skipsEmpty: args.on("skip-empty") })) {
+  if (isSkipped(input, { title, readsStdin, skipsEmpty: args.on("skip-empty") }, io)) {
     context.inform?.("the text is blank, so nothing was sent");
     return OK;
   }
@@ -96,6 +98,9 @@ async function run(args: Args, io: Io): Promise<number> {
     loaded,
     context.warn,
   );
+  if (given.kind === undefined && io.terminal().stderr)
+    for (const name of given.destinations) warnOfMisspelling(name, loaded.settings, io);
+
   const limits = limitsFor(loaded.settings, kind);
   const text = fittedText(input, title, limits.payloadBytes);
   if (!input.isUtf8 && text.includes("\ufffd")) warnOfReplacedBytes(io, "the text");
@@ -127,16 +132,24 @@ interface BlankRules {
 function isSkipped(
   { isBlank }: LongText,
   { title = "", readsStdin, skipsEmpty }: BlankRules,
+  io: Io,
 ): boolean {
   if (!isBlank) return false;
   if (skipsEmpty) return true;
   if (title.trim() !== "") return false;
   if (readsStdin) return true;
-  throw new OutboxError(
-    "usage",
-    "send requires a text or a title",
-    "use outbox send 'TEXT', or pipe the text to it; --skip-empty allows a blank one",
-  );
+
+  const hint =
+    io.stdinType?.() === "delivery"
+      ? 'the runner\'s input counts as empty, so pass -- "{text}" in notify_template'
+      : "use outbox send 'TEXT', or pipe the text to it; --skip-empty allows a blank one";
+  throw new OutboxError("usage", "send requires a text or a title", hint);
+}
+
+function warnOfMisspelling(destination: string, settings: Settings, io: Io): void {
+  const meant = routeLike(destination, settings);
+  if (meant === null) return;
+  warn(io, `no route is named ${quoted(destination)}; did you mean --to ${quoted(meant)}?`);
 }
 
 /** Only on a terminal, because in a loop or under ssh, stdin belongs to another command. */

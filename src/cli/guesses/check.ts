@@ -96,8 +96,9 @@ function valueError(command: Command, name: string, value: string, io: Io): Outb
   const { valueHint = "", group, choices } = flagOf(command, name) ?? {};
   const allowed = /^[a-z]+\|/.test(valueHint) ? valueHint.split("|") : choices;
   return errorOf(() => {
-    // `--newer-than 1` must not become every message since 1970.
     if (name === "overdue" && value === "off") return;
+
+    // `--newer-than 1` must not become every message since 1970.
     if (valueHint === "DURATION" || (valueHint === "TIME" && /^[\d.]{1,8}$/.test(value)))
       naming(`--${name}`, () => parseDuration(value));
     if (valueHint === "TIME" && value === "0") refuse(`--${name} 0 means the year 1970`);

@@ -67,18 +67,34 @@ function sendHint(reading: GuessedCommandLine, attempt: Attempt): string | null 
   const { argv, io } = attempt;
   if (reading.command.name === "send") {
     if (reading.unknown.some((flag) => FILE_FLAGS.includes(flag)))
-      return "to send a file, use outbox send < FILE";
+      return "a message has no attachments; to send a text file, use outbox send < FILE";
     if (hasFlagWithinText(argv, reading))
       return "put quotes around a text that has such a word, or -- before the text";
   }
 
   const asSend = asSendLine(reading, attempt);
-  if (asSend === null) return null;
+  if (asSend === null) return enqueueFlagHint(reading, attempt.commands);
 
   const isValid = remainingError(asSend, io) === null && wrongValue(asSend, io).length === 0;
   const line = isValid ? shellLine(asSend) : null;
   if (line === null) return null;
   return reading.command.name === "send" ? `try: ${line}` : `did you mean send? Try: ${line}`;
+}
+
+/** Names `enqueue` for a line of `send` that has a flag of that command. */
+function enqueueFlagHint(
+  { command, unknown }: GuessedCommandLine,
+  commands: readonly Command[],
+): string | null {
+  const enqueue = commands.find(({ name }) => name === "enqueue");
+  if (command.name !== "send" || enqueue === undefined) return null;
+
+  // A word such as `-s` or `--subject` may mean a flag of either command.
+  const foreign = unknown.filter((name) => flagMeant(command, name) === undefined);
+  const flags = foreign.flatMap((name) => flagMeant(enqueue, name)?.line || []);
+  if (flags.length === 0) return null;
+  const verb = flags.length === 1 ? "is a flag" : "are flags";
+  return `${flags.join(" and ")} ${verb} of enqueue, so use outbox enqueue --now --text TEXT`;
 }
 
 /** Whether an unquoted text has the flag of another program, as in `send rsync -av failed`. */

@@ -43,6 +43,10 @@ const UNPAUSE = "to resume a schedule, remove its paused: true with outbox confi
 const MUTE = "to mute a job, use outbox jobs mute NAME --for DURATION";
 const HOLDS = "outbox hold without flags lists the holds";
 const RECURRING = "outbox schedules lists recurring messages; for one message, use send --at";
+const NEW_SCHEDULE =
+  "add a recurring message with outbox config edit, as in " +
+  'schedules: { standup: { cron: "30 9 * * 1-5", text: Standup } }';
+const JOB_RUNS = "that lists its runs, and outbox show REPORT prints the output of a reported one";
 const PACE = "the rate limit for each destination is the setting dispatch.pace, such as 5/s";
 const URGENT =
   `${PRIORITY_HINT}, which only orders the queue; ` +
@@ -102,7 +106,8 @@ const SAME_COMMANDS: Rows = [
 export const COMMANDS = table(SAME_COMMANDS, [
   ["remind reminder in delay later", "send --in DURATION", "--at TIME sets a time"],
   ["execute wrap supervise runitor cronitor chronic deadman overdue", "exec"],
-  ["forget disarm", "jobs forget NAME"],
+  ["forget disarm job+rm job+remove job+delete", "jobs forget NAME"],
+  ["job+log job+output job+history job+run", "jobs NAME", JOB_RUNS],
   ["silence job+pause job+snooze job+silence", "jobs mute NAME --for DURATION"],
   ["at", "send --at TIME"],
   ["import load batch", "enqueue --batch FILE"],
@@ -153,7 +158,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["enqueue+--timeout enqueue+--expire-in-seconds", "help settings", TIMEOUT],
   ["enqueue+--priority enqueue+--prio enqueue+--urgent", "help settings", URGENT],
   ["send+--priority send+--prio send+--urgent send+--p", "help settings", URGENT],
-  ["send+--cron send+--every send+--repeat send+--daily", "help schedules", RECURRING],
+  ["send+--cron send+--every send+--repeat send+--daily", "help schedules", NEW_SCHEDULE],
   ["send+--url send+--webhook send+--header send+--H", "help webhooks", REQUEST],
   ["enqueue+--cron enqueue+--every enqueue+--repeat", "help schedules", RECURRING],
   ["enqueue+--interval schedules+--cron schedules+--add", "help schedules", RECURRING],
@@ -251,7 +256,7 @@ export const FLAGS = table(SAME_FLAGS, [
   ["job-key job-key-mode", "--on-duplicate replace", NEEDS_KEY],
   ["singleton-key", "--on-duplicate replace|--on-duplicate keep_while_unfinished", NEEDS_KEY],
   ["singleton exclusive", "--on-duplicate keep_while_unfinished", NEEDS_KEY],
-  ["singleton-seconds", "--dedup-window"],
+  ["singleton-seconds throttle cooldown", "--dedup-window"],
   ["group queue-name", "--to", ONE_AT_A_TIME],
   ["retries retry max-retries", "--max-attempts|--retry-for"],
   ["retry-limit", "--max-attempts", "add 1 for the first attempt"],

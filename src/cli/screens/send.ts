@@ -3,6 +3,7 @@ import type { Context } from "../../app/context.ts";
 import { enqueue } from "../../app/enqueue/enqueue.ts";
 import { type EnqueuedNow, enqueueNow, type FirstAttempt } from "../../app/enqueue/enqueue_now.ts";
 import { shownDestination } from "../../core/destination.ts";
+import { OutboxError } from "../../core/errors.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { hasTransport, policyFor, type SettingsReadResult } from "../../settings/settings.ts";
 import { interruptedCode, OK } from "../exit.ts";
@@ -27,11 +28,12 @@ export async function sendNow(
 
   let needsRunner = false;
   for await (const sent of attemptEach(requests, loaded, context, io)) {
-    const { skipped, claimed, isWaiting } = sent;
+    const { skipped, claimed, isWaiting, error } = sent;
     const isAsPlanned = claimed !== undefined && isWaitingAsPlanned(claimed);
     const isDelivered = skipped === null && !isWaiting;
 
-    if (skipped !== null && !isAsPlanned) warn(io, problemText(sent, requests.length, loaded));
+    if (isDenied(error)) context.inform?.("this role may only enqueue, so a runner will send it");
+    else if (skipped !== null && !isAsPlanned) warn(io, problemText(sent, requests.length, loaded));
     else if (claimed !== undefined && (isAsPlanned || isDelivered))
       terminal?.printOutcome(sent.request, claimed, loaded.settings, io);
     needsRunner ||= isWaiting && claimed?.fault === null;
@@ -50,9 +52,15 @@ async function* attemptEach(
 ): AsyncGenerator<SentMessage> {
   const [only, ...others] = requests;
   if (only !== undefined && others.length === 0) {
-    const claimed = await enqueueNow(context, loaded, only);
-    yield { request: only, ...(await attemptIfClaimed(claimed, only, loaded, io)) };
-    return;
+    const claimed = await enqueueNow(context, loaded, only).catch((error: unknown) => {
+      // A role that may only enqueue must still get its message stored.
+      if (isDenied(error)) return null;
+      throw error;
+    });
+    if (claimed !== null) {
+      yield { request: only, ...(await attemptIfClaimed(claimed, only, loaded, io)) };
+      return;
+    }
   }
 
   const { answers } = await enqueue(context, loaded.settings, { requests });
@@ -61,6 +69,10 @@ async function* attemptEach(
       request,
       ...(await sendStoredNow({ request, answer: answers[at] }, loaded, context, io)),
     };
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof OutboxError && error.kind === "permission";
 }
 
 const PLANNED: readonly EnqueuedNow["refusal"][] = [

@@ -1,9 +1,9 @@
 /** Inserts values into XML or HTML, so that none can change or break its structure. */
 import type { Piece } from "../../core/http_text.ts";
+import { withoutColours } from "../../core/text.ts";
 
 /** XML 1.0 cannot hold these characters, even as references. */
 const FORBIDDEN = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g;
-const COLOUR_CODE = /\u001b\[[0-?]*[ -/]*[@-~]/g;
 
 /** A forbidden character marks the place of each value. */
 const SLOT = "\uffff";
@@ -14,8 +14,7 @@ export function asHtml(pieces: readonly Piece[]): string {
 }
 
 export function asXml(pieces: readonly Piece[]): string {
-  const legal = ({ text }: Piece): string =>
-    text.replace(COLOUR_CODE, "").replace(FORBIDDEN, "\ufffd");
+  const legal = ({ text }: Piece): string => withoutColours(text).replace(FORBIDDEN, "\ufffd");
   const values = pieces.filter(({ isValue }) => isValue).map(legal);
   const next = (): string => values.shift() ?? "";
   const escaped = (text: string): string => text.replaceAll(SLOT, () => Bun.escapeHTML(next()));

@@ -113,6 +113,53 @@ rareTest("a cancelled alert stays disarmed until a run has the flag", async () =
   expect(await job.armed()).toHaveLength(1);
 });
 
+rareTest.each(["", "--overdue off"])(
+  "a run %s in another database warns, and leaves the alert to its job",
+  async (flag) => {
+    await using job = await monitored("SQLite");
+    await job.succeeds(0, CRON);
+    const before = JSON.parse(await job.home.runLine("jobs --json"));
+    const { stderr } = await job.home.sh(`outbox exec --db other.db --name job ${flag} -- true`);
+    expect(stderr).toContain("overdue alert stays as it is");
+    expect(JSON.parse(await job.home.runLine("jobs --json")).overdue_at).toBe(before.overdue_at);
+    expect(await job.home.runLine("jobs forget job")).toContain("disarmed its overdue alert");
+  },
+);
+
+rareTest("a database that has moved takes the alert along", async () => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  await job.home.runLine("backup moved.db");
+  const exec = "outbox exec --db moved.db --name job -- true";
+  expect(await job.home.sh(exec)).toEqual({ code: 0, stdout: "", stderr: "" });
+  expect(await job.home.runLine("jobs forget job --db moved.db")).toContain("disarmed");
+});
+
+rareTest(
+  "the owner's run or mute does not take the alert from a role that may only enqueue",
+  async () => {
+    await using job = await monitored("the enqueue role", CRON);
+    await job.succeeds();
+    const { stderr } = await job.home.sh("outbox exec --name job -- false");
+    expect(stderr).toContain("overdue alert stays as it is");
+    expect(await job.home.runLine("jobs mute job --for 9d", { code: 77 })).toContain(
+      "another role",
+    );
+
+    await job.succeeds(10 * HOUR);
+    expect([job.warnings, (await job.armed()).length]).toEqual([[], 1]);
+  },
+);
+
+rareTest("--overdue off says that it has failed, and the list keeps the alert", async () => {
+  await using job = await monitored("SQLite");
+  await job.succeeds(0, CRON);
+  job.home.settingsText("typo: 1");
+  const { stderr } = await job.home.sh("outbox exec --name job --overdue off -- true");
+  expect(stderr).toContain("the overdue alert is not disarmed");
+  expect(JSON.parse(await job.home.runLine("jobs --json")).overdue_at).toBeNumber();
+});
+
 rareTest("the flag takes off as a value, and asks for it instead of 0", async () => {
   await using job = await monitored("SQLite");
   await job.succeeds(0, CRON);

@@ -125,6 +125,17 @@ rareTest("a job that stays away is overdue at the end, and since its last succes
   expect(Math.round((await job.succeeds()).outage_s / DAY)).toBe(3);
 });
 
+rareTest("a short mute leaves a job its time to catch up after a sleep", async () => {
+  await using job = await monitored("SQLite", { overdueS: 2 * HOUR });
+  await job.succeeds();
+  await job.received();
+  await job.pass(10 * HOUR);
+  await job.received();
+  await jobs(job, "mute job --for 10m");
+  await jobs(job, "unmute job");
+  expect([await job.armed(), await alertsDueInH(job)]).toEqual([[1], [1]]);
+});
+
 test("jobs, status and the dashboard show the mute, which is no problem", async () => {
   await using job = await monitored("SQLite");
   const { home } = job;

@@ -372,6 +372,14 @@ test.each(["new", "existing", "linked"])(
   },
 );
 
+test("below a linked directory, a repeat finds the route that it has written", async () => {
+  using desk = new Desk();
+  mkdirSync(desk.file("dotfiles"), { mode: 0o700 });
+  symlinkSync("dotfiles", desk.file(".config"));
+  await desk.runLine("init --agents");
+  expect(await desk.runLine("init --agents --add")).toContain("already sends revival pings");
+});
+
 test.each([
   ["gone/wake-tmux", 0],
   ["bin/wake-tmux", 1],

@@ -31,6 +31,11 @@ rareTest.each([
   ["enqueue --text disk is full", "put plain quotes"],
   ["remind 5m tea", "send --in DURATION"],
   ["send hi --dedup-key k", "is a flag of enqueue"],
+  ["send hi --dedup-key k --throttle 1h", "--dedup-key and --dedup-window are flags of enqueue"],
+  ["send hi --every 1d", "outbox config edit"],
+  ["send --subject T hi", "--title"],
+  ["jobs rm sync", "jobs forget NAME"],
+  ["jobs log sync", "outbox show REPORT"],
   ["send rsync -av failed", "put quotes around"],
   ["send --file report", "outbox send < FILE"],
 ])("%s is offered no line that would drop a part of it", async (line, hint) => {

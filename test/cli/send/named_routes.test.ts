@@ -47,12 +47,16 @@ testMatrix(4, [
 rareTest.each([
   ["--to hook", "hook", false],
   ["--to slack --kind other", "other", false],
-  ...["slow", "theirs", "note", "dead_letter", "revival_ping", "Slack"].map((name) => [
+  ...["slow", "note", "dead_letter", "revival_ping", "Slack"].map((name) => [
     `--to ${name}`,
     "memo",
     false,
   ]),
-  ...["mail", "seat", "chat", "any", "listed"].map((name) => [`--to ${name}`, "memo", true]),
+  ...["mail", "seat", "chat", "any", "listed", "theirs", "me,slack"].map((name) => [
+    `--to ${name}`,
+    "memo",
+    true,
+  ]),
   ["--to slack --to me", "memo", true],
 ])("%s gives the kind %s", async (flags, kind, warns) => {
   using home = station();
@@ -91,4 +95,20 @@ rareTest.each([
   for (const line of ["send --to slack hi", "enqueue --to slack", "exec --to slack -- false"])
     await home.sh(`outbox ${line}`);
   expect(home.rows().map(({ kind }) => kind)).toEqual(["slack", "slack", "slack"]);
+});
+
+rareTest("neither does a typo in a route that was never valid", async () => {
+  using home = new Workstation().settings({
+    dispatch: { routes: { slack: { notify_tmplate: ["a"] } } },
+  });
+  await home.runLine("send --to slack hi");
+  expect(home.rows()).toMatchObject([{ kind: "slack" }]);
+});
+
+rareTest("on a terminal, send points out a misspelled route", async () => {
+  using home = station();
+  expect(await home.runLine("send --to slak hi")).toBe("");
+  const send = (name: string) => home.runLine(`send --to ${name} hi`, { terminal: TERMINAL });
+  expect(await send("slak")).toContain("no route is named slak; did you mean --to slack?");
+  expect(await send("slack")).toBe("Message 3 was sent to slack through the route slack (sh).");
 });

@@ -6,6 +6,7 @@ import { BINARY } from "../../support/home.ts";
 import { ordinaryIf, rareTest, test, testMatrix } from "../../support/matrix.ts";
 import { sh, TERMINAL, Workstation } from "../../support/workstation.ts";
 import { onTerminal } from "../../../scripts/docs/terminal.ts";
+import { monitored } from "../exec/monitored.ts";
 import { pipeline, slowPipeline } from "../enqueue/stdin.ts";
 
 const SILENT = { code: 0, stdout: "", stderr: "" };
@@ -145,6 +146,21 @@ rareTest.each([
     warns,
     "hi",
   ]);
+});
+
+rareTest(
+  "under a role that may only enqueue, the message is stored once and silently",
+  async () => {
+    await using job = await monitored("the enqueue role");
+    for (const flags of ["", " --to a --to b"])
+      expect(await job.home.runLine(`send hi --db ${job.db}${flags}`)).toBe("");
+    expect(await job.home.listField("deliver_to")).toEqual(["me", "a", "b"]);
+  },
+);
+
+rareTest("as a delivery command without a text, send names the placeholder", async () => {
+  using home = station({ notify_template: [BINARY, "send"], stdin: "text" });
+  expect(await home.runLine("send hi")).toContain('pass -- "{text}"');
 });
 
 rareTest("a missing route is a problem, but a kind that is left to others is none", async () => {

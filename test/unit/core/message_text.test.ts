@@ -12,13 +12,13 @@ const message = (body: object) => ({
   payload: JSON.stringify({ body }),
 });
 
-test("a cut keeps whole characters of both ends, and as many as fit", () => {
+test("a cut keeps whole characters of both ends, and as many as fit", async () => {
   const unit = fc.constantFrom("a", "é", "e\u0301", "日", "😀", "🇩🇪", "👩‍👩‍👧", "\r\n");
   const limits = fc.record({
     size: fc.integer({ min: 3, max: 90 }),
     unit: fc.constantFrom("bytes", "characters"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(unit, { minLength: 91, maxLength: 120 }), limits, (units, limit) => {
       const cut = cutMiddle(units.join(""), limit);
       const [start, end] = cut.split("…");
@@ -59,6 +59,7 @@ test.each([
   [{ text: "job failed on nas", title: "job failed" }, "job failed on nas"],
   [{ text: "", title: "Disk" }, "Disk"],
   [{ text: "" }, "note"],
+  [{ text: "\u001b[31mred\u001b[0m" }, "red"],
   [{ order: 7 }, 'note: {"order":7}'],
   [{ text: "<!channel> &lt;", title: "<@U1>" }, "&lt;@U1&gt;: &lt;!channel&gt; &amp;lt;"],
   [{ text: "<".repeat(201) }, `${"&lt;".repeat(199)}…`],

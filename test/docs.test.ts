@@ -23,7 +23,6 @@ import {
   brokenLinks,
   longLines,
   namedFiles,
-  screens,
   stepsOf,
   strangers,
 } from "./docs/markdown.ts";
@@ -397,7 +396,8 @@ test("the job that backs up enqueues a message when it fails, and only then", ()
   const run = (): string =>
     reader.cron(`PATH=${reader.home}/.local/bin:/usr/bin:/bin\n${job.replaceAll("\\%", "%")}`, {})
       .text;
-  const alarms = (): string => reader.sh("outbox ls --search "backup failed" --json 2> /dev/null").text;
+  const alarms = (): string =>
+    reader.sh("outbox ls --search 'backup failed' --json 2> /dev/null").text;
   reader.sh("outbox init");
   expect([run(), alarms()]).toEqual(["", ""]);
   reader.sh('rm -r "$HOME/.config"');

@@ -2,10 +2,10 @@
  * Turns a finished run of a job into messages.
  *
  * The run is first noted in the job's state file, which works even without a database. The job's
- * stored messages then correct that state, and `rules.ts` decides on a report and on the overdue
- * alert. The file learns of a message only after its commit, so a crash repeats a report instead of
- * losing it. Overlapping runs take no lock: they may report the same thing twice, and the next run
- * goes by the report that was committed last.
+ * stored messages then correct that state, and `rules.ts` decides on a report. `alert_update.ts`
+ * sees to the overdue alert. The file learns of a message only after its commit, so a crash repeats
+ * a report instead of losing it. Overlapping runs take no lock: they may report the same thing
+ * twice, and the next run goes by the report that was committed last.
  *
  * If the file or the database cannot be written, `marks.ts` remembers the little that is needed to
  * report a failure directly (`direct_report.ts`), and its recovery afterwards.
@@ -15,7 +15,6 @@ import { errorText } from "../core/format.ts";
 import type { CheckedRequest } from "../core/request.ts";
 import type { RunResult } from "./problems.ts";
 import type { SettingsReadResult } from "../settings/settings.ts";
-import type { EnqueueStore } from "../store/entry.ts";
 import { openEntry } from "../store/open.ts";
 import type { JobRun } from "./process/run_job.ts";
 import type { Context, HostProcess } from "../app/context.ts";
@@ -23,21 +22,19 @@ import { type DatabaseLocation, databaseOf } from "../app/database/databases.ts"
 import { createOptions } from "../app/database/open.ts";
 import { enqueueSettings } from "../app/database/settings.ts";
 import { ReservedKind } from "../app/direct/reserved_kind.ts";
-import { databaseHash, historyAfter, overdueAtAfter } from "./history.ts";
+import {
+  alertFacts,
+  MISSED_ALERT,
+  missesAlert,
+  updateAlert,
+  withoutUnsentAlert,
+} from "./alert_update.ts";
+import { databaseHash, historyAfter } from "./history.ts";
 import { type MonitoredJob, resultOf } from "./job.ts";
 import { JobMarks } from "./marks.ts";
-import { keptRecipient } from "./recipient.ts";
 import { JobRequests } from "./requests.ts";
-import {
-  isDue,
-  isMuted,
-  newAlert,
-  overduePeriod,
-  recoveryOf,
-  reportOfFailure,
-  reportOfSuccess,
-} from "./rules.ts";
-import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "./state.ts";
+import { isMuted, recoveryOf, reportOfFailure, reportOfSuccess } from "./rules.ts";
+import { type JobReport, type JobState, JobStateFile } from "./state.ts";
 import { type JobDatabase, type StoredState, withStoredMessages } from "./stored_state.ts";
 
 /** Where the reports of a job are stored and sent. */
@@ -54,10 +51,6 @@ export interface RecordedRun {
   /** The report, which is stored but has not been attempted; undefined if none was due. */
   readonly report: { readonly request: CheckedRequest; readonly answer: Answer } | undefined;
 }
-
-const MISSED_ALERT =
-  "the job's overdue alert stays as it is, because another database or role has it; " +
-  "add the --db, --source or --config that the job runs with";
 
 /** Noting a run needs none of the flags and settings, any of which may be invalid. */
 type RecorderHost = HostProcess & Pick<Context, "warn">;
@@ -153,19 +146,20 @@ export class RunRecorder {
     database: JobDatabase,
     requests: JobRequests,
   ): Promise<RecordedRun["report"]> {
-    const { context, job, marks } = this;
-    const { entry } = database;
+    const { context, job, run, result, marks } = this;
+    const update = { job, run, result, database, requests, context };
+
     const fromDatabase = await withStoredMessages(this.before, job, database, context);
     let state = marks.withDirectReport(fromDatabase);
     this.known = state;
-    state = await this.withoutUnsentAlert(entry, requests, state);
+    state = await withoutUnsentAlert(update, state);
     const report = this.reportFor(state, fromDatabase);
     const mutedRecovery = report === undefined ? this.mutedRecovery(state) : undefined;
 
     let stored: RecordedRun["report"];
     if (report !== undefined) {
-      const request = await requests.report(this.run, report, state);
-      const [answer] = await entry.enqueue([request]);
+      const request = await requests.report(run, report, state);
+      const [answer] = await database.entry.enqueue([request]);
       stored = answer && { request, answer };
       this.hasStoredReport = true;
       marks.noteStoredReport();
@@ -176,47 +170,21 @@ export class RunRecorder {
       // An overlapping run may have armed an alert in front of this report.
       if (report !== undefined)
         state = await withStoredMessages(this.before, job, database, context);
-      alert = await this.updateAlert(entry, requests, state, report);
+      alert = await updateAlert(update, state, report);
     } catch (error) {
       context.warn(`cannot update the overdue alert: ${errorText(error)}`);
     }
-
-    if (this.missesAlert(state)) context.warn(MISSED_ALERT);
+    if (missesAlert(job, state)) context.warn(MISSED_ALERT);
 
     const lastReport = report ?? state.lastReport;
-    const succeededAt = this.result === "succeeded" ? context.clock.now() : state.succeededAt;
+    const succeededAt = result === "succeeded" ? context.clock.now() : state.succeededAt;
     if (lastReport !== undefined || alert !== undefined || this.found !== "missing") {
-      const warns = this.result === "failed" || report !== undefined || alert !== undefined;
-      const ofAlert = this.alertFacts(alert, state, database.hash);
+      const warns = result === "failed" || report !== undefined || alert !== undefined;
+      const ofAlert = alertFacts(update, alert, state, this.before);
       this.save({ succeededAt, lastReport, mutedRecovery, ...ofAlert }, { warns });
     }
     if (report?.event === "failed" && !this.isFileWritable) marks.noteUnfiledReport(report);
     return stored;
-  }
-
-  /**
-   * Lets a success take back an alert that is due but was never tried, so that no recovery follows
-   * an outage of which nobody has heard. A runner may claim the alert at any moment, so it is
-   * replaced first, and only then checked. In any doubt, the state stays as it is.
-   */
-  private async withoutUnsentAlert(
-    entry: EnqueueStore,
-    requests: JobRequests,
-    state: StoredState,
-  ): Promise<StoredState> {
-    const { untriedAlertId, lastReport } = state;
-    const endsUnreportedOutage =
-      this.result === "succeeded" &&
-      lastReport?.event !== "failed" &&
-      isDue(state.alert, this.context.clock.now());
-    if (!endsUnreportedOutage || untriedAlertId === undefined) return state;
-
-    try {
-      const alert = await this.updateAlert(entry, requests, state, undefined);
-      return (await entry.wasTried(untriedAlertId)) ? state : { ...state, alert };
-    } catch {
-      return state;
-    }
   }
 
   private failingSince(): number | undefined {
@@ -241,62 +209,6 @@ export class RunRecorder {
     const now = this.context.clock.now();
     const isMutedSuccess = this.result === "succeeded" && isMuted(state, now);
     return isMutedSuccess ? recoveryOf(state, now) : state.mutedRecovery;
-  }
-
-  /** Whether the run leaves the alert alone, because it lacks the job's database or role. */
-  private missesAlert({
-    isAlertElsewhere = false,
-    mayHaveWaitingAlert,
-    isEnqueueRole,
-  }: StoredState): boolean {
-    const { overdueS } = this.job;
-    const canCancel = overdueS === "off" && mayHaveWaitingAlert && isEnqueueRole !== true;
-    return isAlertElsewhere && typeof overdueS !== "number" && !canCancel;
-  }
-
-  /** Returns what the file must say about the alert. So far it has gone by the alert that it had. */
-  private alertFacts(alert: OverdueAlert | undefined, state: StoredState, hash: string): JobState {
-    const { job, run, before } = this;
-    if (job.name === undefined) return { alert };
-    if (this.missesAlert(state)) return { overdueAt: before.overdueAt };
-
-    const overdueS = overduePeriod(job, alert);
-    return {
-      alert: alert && { ...alert, isOfEnqueueRole: state.isEnqueueRole },
-      database: hash,
-      overdueAt: overdueAtAfter(before, overdueS, run.endedAt, this.result === "succeeded"),
-    };
-  }
-
-  /** Arms, moves or disarms the overdue alert. Returns the alert that counts from now on. */
-  private async updateAlert(
-    entry: EnqueueStore,
-    requests: JobRequests,
-    state: StoredState,
-    report: JobReport | undefined,
-  ): Promise<OverdueAlert | undefined> {
-    const { job, context } = this;
-    if (this.missesAlert(state)) return state.alert;
-
-    const kept = job.overdueS === undefined ? state.alertInForce : undefined;
-    const overdueS = overduePeriod(job, kept);
-    if (overdueS === undefined) {
-      if (state.mayHaveWaitingAlert && job.overdueS === "off")
-        await entry.cancelByKey(job.alertKey);
-      return undefined;
-    }
-
-    const { endedAt, code, signal } = this.run;
-    const exitCode = signal === null ? code : null;
-    const alert = newAlert(overdueS, state, {
-      isSuccess: this.result === "succeeded",
-      failure: this.result === "failed" ? { endedAt, exitCode, signal } : undefined,
-      report,
-      recipient: kept ? keptRecipient(kept, requests.recipient, context) : requests.recipient,
-      now: context.clock.now(),
-    });
-    if (alert !== undefined) await entry.enqueue([await requests.alert(alert)]);
-    return alert ?? state.alert;
   }
 
   /**

@@ -183,8 +183,10 @@ describe("stdin", () => {
     {
       name: "that never ends, for a message without a text",
       sh: `yes | outbox ${to}`,
-      code: 2,
-      said: /^outbox: stdin is a pipe or file that enqueue does not read;[^\n]+\n$/,
+      code: 0,
+      stdout: ID,
+      said: /^outbox: stdin is not read, so the message has no text;[^\n]+\n$/,
+      stores: 1,
     },
     {
       name: "that is a terminal's end of file",

@@ -8,7 +8,7 @@ import type { Io } from "../terminal/io.ts";
 import type { Args } from "./args.ts";
 import { durationS, readerOf, time } from "./values.ts";
 
-interface DueTime {
+export interface DueTime {
   /** Epoch seconds. */
   readonly at: number | undefined;
   readonly delayS: number | undefined;

@@ -4,21 +4,20 @@
  */
 import { defineCommand } from "citty";
 import { enqueueSettings } from "../../app/database/settings.ts";
-import type { AddressedRequest } from "../../app/enqueue/fanout.ts";
 import { DEFAULT_ADDRESS } from "../../core/built_in_kinds.ts";
 import { textBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
-import { checkRequest } from "../../core/request.ts";
+import { type CheckedRequest, checkRequest } from "../../core/request.ts";
 import { quoted } from "../../core/text.ts";
 import { routeLike } from "../../settings/named_routes.ts";
 import { limitsFor, type Settings } from "../../settings/settings.ts";
-import { completedAddress, givenAddress } from "../args/address.ts";
+import { type Address, completedAddress, givenAddress } from "../args/address.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { NETWORK_FS } from "../args/flags.ts";
-import { dueTimeOf } from "../args/send_time.ts";
+import { type DueTime, dueTimeOf } from "../args/send_time.ts";
 import { freeText } from "../args/values.ts";
 import { OK } from "../exit.ts";
 import { sendNow } from "../screens/send.ts";
@@ -81,7 +80,7 @@ export default defineCommand<Arguments>({
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const given = givenAddress(args, io);
-  const { at, delayS } = dueTimeOf(args, io);
+  const due = dueTimeOf(args, io);
   const title = freeText(args, "title", io);
 
   const readsStdin = args.words.length === 0 && hasInput(io);
@@ -93,33 +92,42 @@ async function run(args: Args, io: Io): Promise<number> {
   if (args.words.length > 0) warnOfUnreadStdin(io);
 
   const loaded = await enqueueSettings({ ...context, skipsSchedules: true });
-  const { kind = DEFAULT_ADDRESS.kind, destinations } = completedAddress(
-    given,
-    loaded,
-    context.warn,
-  );
+  const address = completedAddress(given, loaded, context.warn);
   if (given.kind === undefined && io.terminal().stderr)
     for (const name of given.destinations) warnOfMisspelling(name, loaded.settings, io);
 
-  const limits = limitsFor(loaded.settings, kind);
+  const requests = requestsOf({ ...address, ...due, input, title }, loaded.settings, io);
+  return sendNow(requests, loaded, context, io);
+}
+
+interface Message extends Address, DueTime {
+  readonly input: LongText;
+  readonly title: string | undefined;
+}
+
+/**
+ * Returns one request for each destination.
+ * @throws OutboxError `data`
+ */
+function requestsOf(message: Message, settings: Settings, io: Io): CheckedRequest[] {
+  const { kind = DEFAULT_ADDRESS.kind, destinations, at, delayS, input, title } = message;
+  const limits = limitsFor(settings, kind);
   const text = fittedText(input, title, limits.payloadBytes);
   if (!input.isUtf8 && text.includes("\ufffd")) warnOfReplacedBytes(io, "the text");
 
-  // The delay counts from the end of the input, which may have taken hours.
-  const not_before = delayS === undefined ? at : io.clock.now() + delayS;
   const body = textBody(text, title);
   const fields = {
     kind,
-    not_before,
+    // The delay counts from the end of the input, which may have taken hours.
+    not_before: delayS === undefined ? at : io.clock.now() + delayS,
     traceparent: io.env["TRACEPARENT"],
     ...inheritedOrigin(io.env),
   };
-  const requestFor = (deliver_to: string): AddressedRequest => ({
-    ...checkRequest({ ...fields, deliver_to }, limits, body),
-    delay_s: delayS,
-  });
+
   const recipients = destinations.length === 0 ? [DEFAULT_ADDRESS.to] : destinations;
-  return sendNow(recipients.map(requestFor), loaded, context, io);
+  return recipients.map((deliver_to) =>
+    Object.assign(checkRequest({ ...fields, deliver_to }, limits, body), { delay_s: delayS }),
+  );
 }
 
 interface BlankRules {

@@ -18,7 +18,7 @@ import {
   readingOf,
   readLine,
 } from "./read.ts";
-import { asSendLine } from "./send_line.ts";
+import { asSendLine, hasTimeOfSend } from "./send_line.ts";
 import { FILE_FLAGS, type Meaning, WITH_WORDS } from "./vocabulary.ts";
 
 interface Attempt {
@@ -59,7 +59,9 @@ function hintFor(error: OutboxError, reading: GuessedCommandLine, attempt: Attem
     if (line !== null) return sentence(meanings, [`try: ${line}`]);
     if (remaining !== null) notes.push(`however, ${remaining.message}`);
   }
-  return usageHint(reading, [...notes, ...others], commands);
+  const isForPerson = command.name === "enqueue" && hasTimeOfSend(attempt.argv);
+  const ofSend = isForPerson ? ["for a person's message, use outbox send --at TIME TEXT"] : [];
+  return usageHint(reading, [...notes, ...others, ...ofSend], commands);
 }
 
 /** Helps with a text or a time that was given in another way than `send` takes it. */
@@ -83,11 +85,12 @@ function sendHint(reading: GuessedCommandLine, attempt: Attempt): string | null 
 
 /** Names `enqueue` for a line of `send` that has a flag of that command. */
 function enqueueFlagHint(
-  { command, unknown }: GuessedCommandLine,
+  { command, unknown, meanings: [first] }: GuessedCommandLine,
   commands: readonly Command[],
 ): string | null {
   const enqueue = commands.find(({ name }) => name === "enqueue");
-  if (command.name !== "send" || enqueue === undefined) return null;
+  const isOnlyRelated = first?.isSame === false && first.line.startsWith("send ");
+  if (command.name !== "send" || isOnlyRelated || enqueue === undefined) return null;
 
   // A word such as `-s` or `--subject` may mean a flag of either command.
   const foreign = unknown.filter((name) => flagMeant(command, name) === undefined);

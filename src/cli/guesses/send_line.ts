@@ -4,7 +4,7 @@ import type { Command } from "../args/command.ts";
 import { commandAt, couldBeFlag } from "../args/parse.ts";
 import { hasInput } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
-import { type GuessedCommandLine, readLine } from "./read.ts";
+import { flagOf, type GuessedCommandLine, readLine } from "./read.ts";
 
 /** What `send` calls the flags of `enqueue`. */
 const SEND_FLAGS: Readonly<Record<string, string>> = { "not-before": "at", delay: "in" };
@@ -36,9 +36,11 @@ export function asSendLine(
   const meanings = [...(isSend ? reading.meanings.slice(0, 1) : []), ...asEnqueue.meanings];
   const isUnderstood =
     unknown.length === 0 && meanings.every(({ isSame }) => isSame) && !args.includes("-h");
-  const hasTimeFlag = argv.some((word) => /^--(?:at|in)(?:=|$)/.test(word));
-  const isMeantForSend = isSend || words.length > 0 || hasTimeFlag;
-  if (!isUnderstood || !isMeantForSend) return null;
+  const isMeantForSend = isSend || words.length > 0 || hasTimeOfSend(argv);
+  const lacksValue = flags.some(
+    ([flag, value]) => value === "" && flagOf(asEnqueue.command, flag)?.type === "string",
+  );
+  if (!isUnderstood || !isMeantForSend || lacksValue) return null;
 
   const text = textOf(asEnqueue, io);
   const rest = flags.filter(
@@ -60,6 +62,10 @@ export function asSendLine(
   };
 }
 
+export function hasTimeOfSend(argv: readonly string[]): boolean {
+  return argv.some((word) => /^--(?:at|in)(?:=|$)/.test(word));
+}
+
 /** Returns the arguments for the text, which are none for stdin. Null if the text is unclear. */
 function textOf({ flags, words }: GuessedCommandLine, io: Io): string[] | null {
   const valuesOf = (name: string): string[] =>
@@ -69,6 +75,9 @@ function textOf({ flags, words }: GuessedCommandLine, io: Io): string[] | null {
   // Two sources probably mean a value without its quotes.
   if (sources.length > 1) return null;
   if (words.join() === "-") return [];
+  const isBody = words.some((word) => word.startsWith("{") || word.endsWith(".json"));
+  if (isBody) return null;
+
   const hasContent = sources.length > 0 || valuesOf("title").length > 0 || hasInput(io);
   return hasContent ? [...words, ...valuesOf("text")] : null;
 }
@@ -78,6 +87,6 @@ function renamed(argv: readonly string[]): string[] {
 }
 
 function typedFlag([name, value]: readonly [string, string]): string[] {
-  if (value === "" && name !== "title") return [`--${name}`];
+  if (value === "") return [`--${name}`];
   return value.startsWith("-") ? [`--${name}=${value}`] : [`--${name}`, value];
 }

@@ -192,8 +192,8 @@ export const WITH_ID = table(
 
 /** The hint for a command that gets unexpected arguments, or lacks a required one. */
 export const WITH_WORDS: Readonly<Record<string, string>> = {
-  hold: `a hold pauses delivery by --to, --kind or --ordering-key; ${MUTE}; ${PAUSE}`,
-  resume: `to unmute a job, use outbox jobs unmute NAME; ${UNPAUSE}`,
+  hold: `a hold pauses delivery by --to, --kind or --ordering-key; ${PAUSE}; ${MUTE}`,
+  resume: `${UNPAUSE}; to unmute a job, use outbox jobs unmute NAME`,
   run: "to run a command, use outbox exec -- CMD; to enqueue a schedule's message now, use outbox schedules run NAME",
   show: "outbox ls finds messages by --to, --kind, --search or --due-before",
   config: "outbox help settings lists the settings, and --config FILE names another file",

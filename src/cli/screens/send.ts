@@ -11,7 +11,7 @@ import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { attemptIfClaimed, sendStoredNow } from "./enqueue_now.ts";
 
-export interface SentMessage extends FirstAttempt {
+interface SentMessage extends FirstAttempt {
   readonly request: CheckedRequest;
 }
 

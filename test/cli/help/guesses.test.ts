@@ -52,7 +52,7 @@ class Newcomer extends Workstation {
       result = await inProcess(argv, {
         cwd: this.home,
         env: this.env({ TZ: "UTC", PATH: `${this.file("bin")}:/usr/bin:/bin` }),
-        stdin: result.stdout,
+        stdin: line.includes(" | ") ? result.stdout : undefined,
         clock: { ...hostClock, now: () => now },
         terminal: { stdout: this.isAtTerminal, rows: 24 },
         stop: stop.signal,
@@ -119,14 +119,14 @@ const PING = `4 revival_ping work pending {"reset_epoch":${NOW + 18_000}} due=30
 
 /** What was typed, the suggested command, and its change to the state or else its output. */
 const CERTAIN: readonly (readonly [string, string, string | RegExp])[] = [
-  ["send --kind k --to me --text hi", `${TO} --text hi`, `${NEW} {"text":"hi"}`],
+  ["add --kind k --to me --text hi", `${TO} --text hi`, `${NEW} {"text":"hi"}`],
   [`enqeue --kind k --to me --text "it's"`, `${TO} --text 'it'\\''s'`, `${NEW} {"text":"it's"}`],
   [`${TO} -m '$(x)'`, `${TO} --text '$(x)'`, `${NEW} {"text":"$(x)"}`],
   [`${TO} -m $'a\\e[2J'`, `${TO} --text 'a'$'\\x1b''[2J'`, `${NEW} {"text":"a\\u001b[2J"}`],
   [`${TO} -m =ls`, `${TO} --text '=ls'`, `${NEW} {"text":"=ls"}`],
   [`${TO} --msg=-m`, `${TO} --text=-m`, `${NEW} {"text":"-m"}`],
   [`${TO} -m –kind`, `${TO} --text '–kind'`, `${NEW} {"text":"–kind"}`],
-  ["send --kind k --to -100123", "enqueue --kind k --to -100123", "4 k -100123 pending {}"],
+  ["add --kind k --to -100123", "enqueue --kind k --to -100123", "4 k -100123 pending {}"],
   ["enqueue –kind k —to me", TO, `${NEW} {}`],
   [`${TO} --payload '{"n":1}'`, `${TO} --body '{"n":1}'`, `${NEW} {"n":1}`],
   ["enqueue -k k --destination me --message hi", `${TO} --text hi`, `${NEW} {"text":"hi"}`],
@@ -191,8 +191,8 @@ test.each(CERTAIN)("outbox %s is repeated as %s", async (typed, suggested, effec
 /** The command that must be named, what else the hint must say, and the lines that were typed. */
 const UNCERTAIN: readonly (readonly [command: string, says: RegExp, typed: readonly string[]])[] = [
   [
-    "enqueue",
-    /enqueue --delay DURATION\?.*; example: .* --delay 5m$/,
+    "send",
+    /send --in DURATION\?.*; example: .* --in 5m /,
     [
       "remind me 'call mum' in 20m",
       "remind me to call mum tomorrow",
@@ -202,26 +202,14 @@ const UNCERTAIN: readonly (readonly [command: string, says: RegExp, typed: reado
       "delay 5m --kind k --to me",
     ],
   ],
-  ["enqueue", /example: .* --not-before /, ["at now + 1 hour me hello", "at 9am --kind k --to me"]],
+  ["send", /example: .* --at /, ["at now + 1 hour me hello", "at 9am --kind k --to me"]],
   [
     "enqueue",
     /--kind KIND --to DEST/,
-    [
-      "send me hello",
-      "send me 'call mum' in 20m",
-      "send hello --kind k --to me",
-      "enqueue me hello",
-      "enqueue hello",
-      "mail -s hello me",
-      "send to me hello",
-      `push me '{"n":1}'`,
-      `send me "it's" '$(x)'`,
-      "send me $'a\\e[2J'",
-      "send -100123 hello",
-      "enqueue k --to me --text hi",
-      `${TO} b.json`,
-    ],
+    [`push me '{"n":1}'`, "enqueue k --to me --text hi", `${TO} b.json`],
   ],
+  ["send", /--title/, ["mail -s hello me"]],
+  ["enqueue", /outbox send --at TIME TEXT/, ["enqueue --at 9am"]],
   ["enqueue", /--batch FILE\?/, ["import b.jsonl"]],
   [
     "enqueue",
@@ -231,7 +219,7 @@ const UNCERTAIN: readonly (readonly [command: string, says: RegExp, typed: reado
   [
     "enqueue",
     /text goes after --text/,
-    ["enqueue --title Hi hello", "enqueue hello --title=Hi", `${TO} --title Hi 'disk full'`],
+    ["enqueue --ack hello", "enqueue hello --dedup-key=k", `${TO} --expires-in 1h 'disk full'`],
   ],
   ["enqueue", /^(?!.*goes after --text)/, [`${TO} --text hi --title Good day`]],
   ["enqueue", /or use --body-file/, [`${TO} -d @b.json`]],
@@ -372,8 +360,8 @@ test.each([
   ["delete schedule nightly", 2, /see outbox help schedules$/],
   ["throttle --to erp 5/s", 2, /dispatch\.pace.*see outbox help settings$/],
   ["help retries", 2, /max_attempts.*see outbox help settings$/],
-  ["help send", 2, /see outbox enqueue --help$/],
-  ["man send", 2, /see outbox enqueue --help$/],
+  ["help push", 2, /see outbox enqueue --help$/],
+  ["man push", 2, /see outbox enqueue --help$/],
   ["help copy", 2, /see outbox ls --help$/],
   ["ls --status dead_letter --to erp --kind x", 0, /^no messages match$/i],
   ["cancel --status due", 2, /"due"; use one of pending, /],
@@ -542,8 +530,10 @@ test("guessing never throws, and a suggested line keeps every argument in its pl
       // A switch takes no value, so the word after it is an argument.
       const isSwitch = (each: string): boolean => flags[each.slice(2)]?.type === "boolean";
       const kept = valuesOf(words.map((each) => (isSwitch(each) ? "switch" : each)));
-      expect(kept.map((each) => each.trim().replace(/^-- /, ""))).toEqual(
-        argv.filter((each) => VALUES.includes(each)),
+      // A line of `send` has its text after the flags.
+      const inOrder = (values: string[]) => (words[0] === "send" ? values.toSorted() : values);
+      expect(inOrder(kept.map((each) => each.trim().replace(/^-- /, "")))).toEqual(
+        inOrder(argv.filter((each) => VALUES.includes(each))),
       );
       for (const each of kept.filter((value) => value.startsWith("--")))
         expect(valuesOf(argv)).toContain(each);

@@ -3,7 +3,7 @@
  * expected texts.
  */
 import { expect, test } from "bun:test";
-import { statSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { choicesOf } from "../../../src/cli/args/parse.ts";
 import { commandHelp, FIRST_STEPS, overview } from "../../../src/cli/screens/help.ts";
@@ -13,6 +13,7 @@ import {
   TOPICS,
   TRANSPORTS,
 } from "../../../src/cli/screens/help_topics.ts";
+import { CRONTAB } from "../../docs/reader.ts";
 import { Page } from "../../../src/cli/screens/help_page.ts";
 import { SCHEDULE_STEPS } from "../../../src/cli/screens/help_schedules.ts";
 import { WEBHOOK_STEPS } from "../../../src/cli/screens/help_webhooks.ts";
@@ -22,8 +23,8 @@ import { PLACEHOLDERS } from "../../../src/core/template.ts";
 import { parseDuration } from "../../../src/core/duration.ts";
 import { parseTime } from "../../../src/core/time.ts";
 import { problems } from "../../unit/settings/scratch.ts";
-import { ID, TestHome } from "../../support/home.ts";
-import { until, Workstation } from "../../support/workstation.ts";
+import { TestHome } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const golden = async (name: string, text: string): Promise<void> => {
   const file = join(import.meta.dir, "../golden", `${name}.txt`);
@@ -93,20 +94,27 @@ test("every format in help time is accepted", () => {
     expect(Math.abs(parseTime(text, context) - context.now)).toBeLessThan(2 * 86_400);
 });
 
-test("the three commands in the help are enough for a first delivery", async () => {
+test("the first steps in the help are enough for a first delivery", async () => {
+  const arrived: string[] = [];
+  const fetch = async (request: Request) => (arrived.push(await request.text()), Response.json({}));
+  using receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
   using place = new Workstation();
+  writeFileSync(place.file("crontab"), CRONTAB, { mode: 0o700 });
+
   const { stdout } = await place.runUnchecked(["--help"]);
-  const steps = [...stdout.matchAll(/^ {2}[A-Z][^:\n]*: +outbox (.*)$/gm)].map(([, line]) =>
-    (line ?? "").split(" "),
+  const screen = stdout.split("\n").slice(0, 24).join("\n");
+  const steps = Array.from(
+    screen.matchAll(/^ {2}[A-Z][^:\n]*: +(outbox .*)$/gm),
+    ([, line]) => line,
   );
-  expect(steps).toHaveLength(3);
-  const [init = [], enqueue = [], run = []] = steps;
-  await place.run(init, { stdout: /settings\.yaml\n$/ });
-  await place.run(enqueue, { stdout: ID });
-  place.background(...run);
-  await until(() => place.lines("messages.txt").length > 0);
-  expect(place.lines("messages.txt")).toEqual(["hello"]);
-  expect(statSync(place.file("messages.txt")).mode & 0o777).toBe(0o600);
+  expect(steps).toHaveLength(4);
+  // The first step asks for the URL.
+  const script = `PATH=$HOME:$PATH; echo ${receiver.url.origin}/k3v9-x7q2 | ${steps.join(" && ")}`;
+  expect(await place.sh(script)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("All is well"),
+  });
+  expect(arrived).toEqual(["Backup finished"]);
 });
 
 test("help has no colour outside a terminal", async () => {
@@ -141,7 +149,7 @@ test("version is printed alone", async () => {
 test.each([
   ["enqeue", /"enqeue".* enqueue\b/],
   ["list", /"list".*outbox ls/],
-  ["send", /"send".*outbox enqueue/],
+  ["push", /"push".*outbox enqueue/],
   ["delete", /"delete".*outbox purge/],
   ["constructor", /"constructor".*outbox --help/],
   ["__proto__", /"__proto__".*outbox --help/],

@@ -20,7 +20,6 @@ import { sh, until, Workstation } from "../../support/workstation.ts";
  * new command is missing here.
  */
 const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
-  send: [["send", "hi"]],
   enqueue: [
     ["enqueue", "--kind", "k", "--to", "d"],
     ["enqueue", "--kind", "k", "--to", "d", "--now"],
@@ -55,10 +54,11 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   hold: [["hold"], ["hold", "--all"]],
   resume: [["resume", "--all"]],
   migrate: [["migrate"], ["migrate", "--install"]],
+  send: [["send", "hi"]],
   web: [], // it starts anyway, and its page tells of the schema
   exec: [], // its job runs anyway, and decides the exit code
   wake: null, // it opens one only after a limit notice
-  jobs: null, // it opens one only to forget a job
+  jobs: null, // it opens one only to mute or forget a job
   test: null,
   init: null,
   config: null,

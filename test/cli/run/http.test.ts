@@ -76,13 +76,13 @@ rareTest(
     writeFileSync(place.file(".config/outbox/key"), "SECRET", { mode: 0o600 });
     const body = '--body={"n":9007199254740993,"text":"abcd"}';
     const shown = await place.runInProcess(["test", "me", body], { stdout: /method +PUT/ });
-    expect(shown).toMatch(/key=file \S+key&n=9007199254740993&text=ab%E2%80%A6/);
+    expect(shown).toMatch(/key=file \S+key&n=9007199254740993&text=a%E2%80%A6d/);
     await place.runInProcess(["test", "me", "--body=[]"], { code: 65, stderr: /not an object/ });
     await place.runInProcess(["test", "me", body, "--text=a"], { code: 2, stderr: /--text/ });
     await place.runInProcess(["enqueue", "--kind=k", "--to=me", body], ANY);
     await place.runInProcess(["run", "--dry-run"], { ...ANY, stdout: /HTTP PUT/ });
     await place.run(["run", "--once"]);
-    const expected = "key=SECRET&n=9007199254740993&text=ab%E2%80%A6";
+    const expected = "key=SECRET&n=9007199254740993&text=a%E2%80%A6d";
     expect(server.requests.map((request) => request.body)).toEqual([expected, expected]);
     expect(place.row(1).payload).toContain('"abcd"');
   },

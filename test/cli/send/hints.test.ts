@@ -29,6 +29,7 @@ rareTest.each([
   ["enqueue --dedup-key k hello", "goes after --text"],
   ["enqueue --at 9am --text hi --dedup-key k", "--not-before"],
   ["enqueue --text disk is full", "put plain quotes"],
+  ["notify 5 --to", "--to"],
   ["remind 5m tea", "send --in DURATION"],
   ["send hi --dedup-key k", "is a flag of enqueue"],
   ["send hi --dedup-key k --throttle 1h", "--dedup-key and --dedup-window are flags of enqueue"],

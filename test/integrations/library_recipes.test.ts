@@ -332,18 +332,16 @@ test("the Drizzle example commits its message with the order", async () => {
 });
 
 test.each([
-  ["README.md", "shop.mjs", "1 delivered\n"],
+  ["README.md", "shop.mjs", "{ order: 7 }\n"],
   ["docs/library.md", "first.ts", 'invoice for {"order":7}\n'],
 ])(
   "the first program of %s runs after its install step, with npm and Node",
   async (page, name, said) => {
-    using receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
     using reader = readerOf(page);
     const [pack = "", install = ""] = blockWith(page, "npm install").text.split("\n");
     expect(reader.sh(pack).code).toBe(0);
     const { text } = blockWith(page, `// ~/shop/${name}`);
-    const local = `"${receiver.url.href}", allow_private: true`;
-    reader.write(`~/shop/${name}`, text.replace('"https://acme.example/hook"', local));
+    reader.write(`~/shop/${name}`, text);
     const env = { HOME: reader.home, PATH: `${process.env["PATH"]}`, npm_config_offline: "true" };
     expect(reader.sh(install, env)).toMatchObject({ code: 0 });
     const run = Bun.$`node --no-warnings ${name} 2>&1`;

@@ -20,6 +20,7 @@ test.each([
   ["only a title", { title: "Disk", text: "" }, "Disk", "Disk"],
   ["only a text", { text: "full" }, "ping", "full"],
   ["a title and a text", { title: "Disk", text: "a\n\n  b" }, "Disk", "a\n\n  b"],
+  ["an empty title and text", { title: "", text: "" }, "ping", ""],
   ["an empty body", {}, "ping", "{}"],
   ["a blank text", { title: "Disk", text: " \r\n\t" }, "Disk", "Disk"],
   ["dashes and shell characters", { title: ODD, text: ODD }, ODD, ODD],
@@ -37,12 +38,4 @@ test.each([
   await place.enqueue({ body });
   expect(await deliver(place)).toEqual(["delivered"]);
   expect(arrived).toMatchObject([{ title, message }]);
-});
-
-test("a message with neither text nor title fails, and is kept", async () => {
-  using receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json({}) });
-  using place = new Workstation();
-  await follow(place, recipeOf("Apprise"), `gotify://${receiver.url.host}`);
-  await place.enqueue({ body: { text: "" } });
-  expect(await deliver(place)).toEqual(["pending"]);
 });

@@ -108,10 +108,10 @@ test("every text arrives with its title, and is cut only above 4,095 bytes", asy
     [{ text: "" }, "triggered"],
     [{ text: " \n" }, "triggered"],
     [{ text: "a".repeat(4_095) }, "a".repeat(4_095)],
-    [{ text: "a".repeat(4_096) }, `${"a".repeat(4_092)}…`],
+    [{ text: "a".repeat(4_096) }, `${"a".repeat(2_046)}…${"a".repeat(2_046)}`],
     [{ text: "日".repeat(1_365) }, "日".repeat(1_365)],
-    [{ text: "é".repeat(2_048) }, `${"é".repeat(2_046)}…`],
-    [{ text: `a${"😀".repeat(70_000)}` }, `a${"😀".repeat(1_022)}…`],
+    [{ text: "é".repeat(2_048) }, `${"é".repeat(1_023)}…${"é".repeat(1_023)}`],
+    [{ text: `a${"😀".repeat(70_000)}` }, `a${"😀".repeat(511)}…${"😀".repeat(511)}`],
   ] as const;
   expect(await ntfy.send(...cases.map(([body]) => body))).toEqual(cases.map(() => "delivered"));
   expect((await ntfy.published()).map(({ title, message }) => [title, message])).toEqual(

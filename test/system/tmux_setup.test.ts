@@ -28,7 +28,7 @@ chmod 700 wake-tmux; outbox init --tmux --add
 `,
   );
   const output = desk.run("unshare --mount scene", 77);
-  expect(output).toMatch(/"\/etc\/outbox\/wake-tmux"[^]*\n644\n755\n.*only root can run it/);
+  expect(output).toMatch(/"\.\/wake-tmux"[^]*\n644\n755\n.*only root can run it/);
   expect(output).not.toContain("TMUX_TMPDIR");
 });
 

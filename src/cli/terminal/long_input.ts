@@ -77,7 +77,11 @@ export function fittedText(
   payloadBytes: number,
 ): string {
   const frameBytes = bytesOf(textBody("", title));
-  const room = Math.min(payloadBytes, BODY_LIMIT) - frameBytes;
+  // However long a title is, it does not displace the text.
+  const room = Math.min(
+    payloadBytes - frameBytes,
+    BODY_LIMIT - Math.min(frameBytes, BODY_LIMIT / 2),
+  );
   const mark = `\n[… shortened from ${bytes} bytes …]\n`;
 
   // In JSON, a byte can take up to six, so the size shrinks by the share that is still too much.

@@ -61,6 +61,12 @@ rareTest("a smaller limit of the body applies too, also to arguments", async () 
   expect(arrived(home).text.replace(MARK, "")).toMatch(/^<a{900,}>$/);
 });
 
+rareTest("a huge title leaves a short text whole", async () => {
+  using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  await home.runInProcess(["send", "--title", "T".repeat(BODY_LIMIT), "hi"]);
+  expect(JSON.parse(home.row(1).payload).body.text).toBe("hi");
+});
+
 rareTest("a long blank input is blank only if its middle is too", async () => {
   using home = station();
   const blank = "\n".repeat(200_000);

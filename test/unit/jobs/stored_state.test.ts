@@ -17,6 +17,11 @@ test.each([
 ])("a job's history is kept if its messages %s be read", async (_, messages) => {
   const job = { name: "backup", reportKey: "report", alertKey: "alert" } as MonitoredJob;
   const entry = { messagesByKey: async () => messages } as unknown as EnqueueStore;
-  const state = await withStoredMessages(FROM_FILE, job, entry, ioIn({ cwd: "/", env: {} }));
+  const state = await withStoredMessages(
+    FROM_FILE,
+    job,
+    { entry, hash: "db" },
+    ioIn({ cwd: "/", env: {} }),
+  );
   expect(state).toMatchObject(FROM_FILE);
 });

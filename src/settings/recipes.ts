@@ -49,6 +49,8 @@ export interface Recipe {
   readonly warning?: (url: URL) => string | null;
   /** Returns the YAML below `http`. `file` returns the path of an input, as YAML. */
   readonly http: (file: (input: RecipeInput["name"]) => string) => string;
+  /** What earlier releases wrote. A repeat leaves such a route alone, and says what it lacks. */
+  readonly earlier?: { readonly http: Recipe["http"]; readonly flaw: string };
 }
 
 /** What every recipe sets, so that a backlog outlasts an outage. */
@@ -101,6 +103,16 @@ body:
 max_text: 3000
 max_title: 250
 permanent_statuses: []   # an archived channel is answered with 410`,
+    earlier: {
+      flaw: "a phone's notification shows only the kind of each message",
+      http: (file) => `url: { file: ${file("url")} }
+body:
+  text: "{kind}"
+  blocks: [{ type: section, text: { type: plain_text, text: "[{title}] {text}" } }]
+max_text: 3000
+max_title: 250
+permanent_statuses: []`,
+    },
   },
   {
     name: "discord",

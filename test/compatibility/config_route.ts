@@ -31,3 +31,15 @@ test.each([
     expect(await files()).toEqual(before);
   }
 });
+
+test("a repeat says what Slack's earlier route lacks, and --force updates it", async () => {
+  using home = new Workstation();
+  const line = "config route slack https://slack.example/services/T/B/x";
+  const old = `${await buildRelease(RELEASE)}/dist/outbox`;
+  expect(await home.sh(`'${old}' ${line}`)).toMatchObject({ code: 0 });
+
+  expect(await home.runLine(line)).toContain("shows only the kind of each message");
+  await home.runLine(`${line} --force`);
+  expect(await home.runLine(line)).not.toContain("--force");
+  expect(await home.runLine("config show")).toContain("{slack_summary}");
+});

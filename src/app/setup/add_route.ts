@@ -88,12 +88,16 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   const url = withoutParameters(values.get("url") ?? "", recipe.droppedParameters);
   const wanted = transportFor(original, options, new Map(values).set("url", url));
 
-  // A repeat leaves the route alone, even if an earlier release wrote it with other limits, or
-  // saved the URL with all its parameters.
+  // A repeat leaves the route alone, even if an earlier release wrote it with other limits or
+  // another body, or saved the URL with all its parameters.
+  const { earlier } = recipe;
+  const outdated =
+    earlier && transportFor(original, { kind, recipe: { ...recipe, ...earlier } }, values);
   const repeated = force
     ? undefined
-    : [wanted, transportFor(original, options, values)].find(({ isInUse }) => isInUse);
+    : [wanted, transportFor(original, options, values), outdated].find((each) => each?.isInUse);
   if (repeated === undefined) refuseReplacing(original, options);
+  else if (repeated === outdated) context.warn(`${earlier?.flaw}; to fix that, add --force`);
 
   const { secrets, http, isInUse } = repeated ?? wanted;
   const secretFiles = secrets.map(({ path }) => path);
@@ -138,7 +142,7 @@ interface RecipeTransport {
 
 function transportFor(
   original: Opened,
-  { recipe, kind }: RouteOptions,
+  { recipe, kind }: Pick<RouteOptions, "recipe" | "kind">,
   values: ReadonlyMap<string, string>,
 ): RecipeTransport {
   const { settings, directory } = original;

@@ -41,5 +41,5 @@ test("a repeat says what Slack's earlier route lacks, and --force updates it", a
   expect(await home.runLine(line)).toContain("shows only the kind of each message");
   await home.runLine(`${line} --force`);
   expect(await home.runLine(line)).not.toContain("--force");
-  expect(await home.runLine("config show")).toContain("{slack_summary}");
+  expect(await Bun.file(home.settingsFile).text()).toContain("{slack_summary}");
 });

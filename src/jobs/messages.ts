@@ -15,10 +15,24 @@ import { databaseHash } from "./history.ts";
 import { jobKeys } from "./job.ts";
 import type { ListedJob } from "./listing.ts";
 import type { RunRecord } from "./problems.ts";
+import type { JobState } from "./state.ts";
 
 /** Invalid settings are no error here, because they still lead to some databases. */
 export async function knownSources(context: Context): Promise<readonly Source[]> {
   return sourcesOf(context, (await readSettings(context)).settings);
+}
+
+export const JOBS_PLACE = "add the --db or --config that it runs with";
+
+/** @throws OutboxError `settings` if the job's database is none of these */
+export function sourceOfJob(
+  { database }: Pick<JobState, "database">,
+  sources: readonly Source[],
+): Source {
+  const source = sources.find(({ path }) => databaseHash(path) === database);
+  if (source === undefined)
+    throw new OutboxError("settings", "the job uses another database", JOBS_PLACE);
+  return source;
 }
 
 /**
@@ -69,14 +83,7 @@ export async function keptReports(
   const refs = new Map<RunRecord, string>();
   if (job.database === undefined) return refs;
 
-  const source = (await knownSources(context)).find(
-    ({ path }) => databaseHash(path) === job.database,
-  );
-  if (source === undefined) {
-    const hint = "add the --db or --config that it runs with";
-    throw new OutboxError("settings", "the job uses another database", hint);
-  }
-
+  const source = sourceOfJob(job, await knownSources(context));
   const runs = [...job.olderFailures, ...job.runs];
   const { reportKey } = jobKeys(job.keyHost, context.uid, job.name);
   await withStore(noteOptions(source, context), context, async (store) => {

@@ -18,6 +18,7 @@ import { databaseHash } from "./history.ts";
 import type { KnownHost } from "./host.ts";
 import { findJob, idleJob, type MonitoredJob } from "./job.ts";
 import { listJobs, unknownJob } from "./listing.ts";
+import { JOBS_PLACE, sourceOfJob } from "./messages.ts";
 import { addressOf, keptRecipient } from "./recipient.ts";
 import { JobRequests } from "./requests.ts";
 import { dueAfterMute, isDue, isMuted, periodOf } from "./rules.ts";
@@ -75,8 +76,6 @@ function stateOf(file: JobStateFile, { name, host }: MuteChange, context: Contex
   return { name, host: host.name, firstHost: host.firstName, keyHost };
 }
 
-const JOBS_PLACE = "add the --db or --config that it runs with";
-
 /** Returns the new alert; undefined if the present one stays. */
 async function moveAlert(
   context: Context,
@@ -84,11 +83,7 @@ async function moveAlert(
   fromFile: JobState,
 ): Promise<OverdueAlert | undefined> {
   const loaded = await lenientSettings(context);
-  const source = sourcesOf(context, loaded.settings).find(
-    ({ path }) => databaseHash(path) === fromFile.database,
-  );
-  if (source === undefined)
-    throw new OutboxError("settings", "the job uses another database", JOBS_PLACE);
+  const source = sourceOfJob(fromFile, sourcesOf(context, loaded.settings));
 
   const entry = await openEntry(openOptions(source, context), context);
   try {

@@ -2,7 +2,7 @@
 import type { Context } from "../app/context.ts";
 import { DEFAULT_ADDRESS } from "../core/built_in_kinds.ts";
 import { sha256 } from "../platform/hash.ts";
-import { kindNamedBy, unselectedRouteWarning } from "../settings/named_routes.ts";
+import { kindNamedBy } from "../settings/named_routes.ts";
 import type { SettingsReadResult } from "../settings/settings.ts";
 import type { JobFlags } from "./job.ts";
 import type { OverdueAlert, Recipient } from "./state.ts";
@@ -12,15 +12,11 @@ export function recipientOf(
   loaded: SettingsReadResult,
   { inform }: Context,
 ): Recipient {
-  const { settings } = loaded;
-  const destinations = to === undefined ? [] : [to];
-  const selected = kind ?? kindNamedBy(destinations, loaded);
-  const warning = selected === undefined ? unselectedRouteWarning(destinations, settings) : null;
-  if (warning !== null) inform?.(warning);
-
+  const { defaults } = loaded.settings;
+  const selected = kind ?? kindNamedBy(to === undefined ? [] : [to], loaded, inform);
   return {
-    kind: selected ?? settings.defaults.kind ?? DEFAULT_ADDRESS.kind,
-    to: to ?? settings.defaults.to ?? DEFAULT_ADDRESS.to,
+    kind: selected ?? defaults.kind ?? DEFAULT_ADDRESS.kind,
+    to: to ?? defaults.to ?? DEFAULT_ADDRESS.to,
   };
 }
 

@@ -107,7 +107,7 @@ export function overduePeriod(
   return typeof overdueS === "number" ? overdueS : kept && periodOf(kept);
 }
 
-/** A run ends this long before its alert is armed, at most. */
+/** The longest time between the end of a run and the arming of its alert. */
 const ARMED_WITHIN_S = 60;
 
 /** Returns when an alert is due under the job's present mute; undefined if it keeps its time. */

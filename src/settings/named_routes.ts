@@ -13,14 +13,24 @@ import {
 
 type KnownRoutes = Pick<SettingsReadResult, "settings" | "hiddenRoutes">;
 
-/** Returns the kind that these values of `--to` select in the absence of `--kind`, if any. */
+/**
+ * Returns the kind that these values of `--to` select in the absence of `--kind`, if any.
+ * @param report gets a warning if one of them has the name of a route that it does not select
+ */
 export function kindNamedBy(
   destinations: readonly string[],
   { settings, hiddenRoutes = [] }: KnownRoutes,
+  report?: (warning: string) => void,
 ): string | undefined {
   const [name, ...others] = new Set(destinations);
-  if (name === undefined || others.length > 0) return undefined;
-  return isNamedRoute(settings, name) || hiddenRoutes.includes(name) ? name : undefined;
+  if (name === undefined) return undefined;
+
+  const isRoute = isNamedRoute(settings, name) || hiddenRoutes.includes(name);
+  if (isRoute && others.length === 0) return name;
+
+  const warning = unselectedRouteWarning(destinations, settings);
+  if (warning !== null) report?.(warning);
+  return undefined;
 }
 
 /** Whether a single `--to` with this name selects the route. */
@@ -40,7 +50,7 @@ export function routesWithoutTransport({ dispatch }: Settings): string[] {
 }
 
 /** Explains the first destination that has the name of a route, although it selects none. */
-export function unselectedRouteWarning(
+function unselectedRouteWarning(
   destinations: readonly string[],
   settings: Settings,
 ): string | null {

@@ -90,14 +90,11 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
 
   // A repeat leaves the route alone, even if an earlier release wrote it with other limits or
   // another body, or saved the URL with all its parameters.
-  const { earlier } = recipe;
-  const outdated =
-    earlier && transportFor(original, { kind, recipe: { ...recipe, ...earlier } }, values);
   const repeated = force
     ? undefined
-    : [wanted, transportFor(original, options, values), outdated].find((each) => each?.isInUse);
+    : ([wanted, transportFor(original, options, values)].find(({ isInUse }) => isInUse) ??
+      outdatedTransport(context, original, options, values));
   if (repeated === undefined) refuseReplacing(original, options);
-  else if (repeated === outdated) context.warn(`${earlier?.flaw}; to fix that, add --force`);
 
   const { secrets, http, isInUse } = repeated ?? wanted;
   const secretFiles = secrets.map(({ path }) => path);
@@ -152,6 +149,22 @@ function transportFor(
   );
   const isInUse = secrets.every(({ isSaved }) => isSaved) && hasHttp(original, kind, http);
   return { secrets, http, isInUse };
+}
+
+/** Returns the route's transport if an earlier recipe wrote it, and warns of its flaw. */
+function outdatedTransport(
+  context: Context,
+  original: Opened,
+  { recipe, kind }: RouteOptions,
+  values: ReadonlyMap<string, string>,
+): RecipeTransport | undefined {
+  if (recipe.earlier === undefined) return undefined;
+  const { http, flaw } = recipe.earlier;
+  const transport = transportFor(original, { kind, recipe: { ...recipe, http } }, values);
+  if (!transport.isInUse) return undefined;
+
+  context.warn(`${flaw}; to fix that, add --force`);
+  return transport;
 }
 
 function warnOfResult(

@@ -2,7 +2,7 @@
 import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
-import { kindNamedBy, unselectedRouteWarning } from "../../settings/named_routes.ts";
+import { kindNamedBy } from "../../settings/named_routes.ts";
 import type { SettingsReadResult } from "../../settings/settings.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -48,15 +48,10 @@ export function completedAddress(
   loaded: SettingsReadResult,
   report?: (warning: string) => void,
 ): Address {
-  const { settings } = loaded;
-  const selected = kind ?? kindNamedBy(destinations, loaded);
-  const warning = selected === undefined ? unselectedRouteWarning(destinations, settings) : null;
-  if (warning !== null) report?.(warning);
-
-  const { defaults } = settings;
+  const { defaults } = loaded.settings;
   const usual = defaults.to === undefined ? [] : [defaults.to];
   return {
-    kind: selected ?? defaults.kind,
+    kind: kind ?? kindNamedBy(destinations, loaded, report) ?? defaults.kind,
     destinations: destinations.length === 0 ? usual : destinations,
   };
 }

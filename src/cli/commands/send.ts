@@ -97,7 +97,7 @@ async function run(args: Args, io: Io): Promise<number> {
     for (const name of given.destinations) warnOfMisspelling(name, loaded.settings, io);
 
   const requests = requestsOf({ ...address, ...due, input, title }, loaded.settings, io);
-  return sendNow(requests, loaded, context, io);
+  return sendNow(requests, loaded, args, io);
 }
 
 interface Message extends Address, DueTime {

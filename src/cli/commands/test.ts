@@ -10,7 +10,7 @@ import { textBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
-import { kindNamedBy, unselectedRouteWarning } from "../../settings/named_routes.ts";
+import { kindNamedBy } from "../../settings/named_routes.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -85,11 +85,7 @@ async function run(args: Args, io: Io): Promise<number> {
       `${destination} is used as a destination; to test the schedule, use outbox schedules run ${destination}`,
     );
 
-  const kind = exactText(args, "kind") ?? kindNamedBy(args.words, loaded);
-  const unselected =
-    kind === undefined ? unselectedRouteWarning(args.words, loaded.settings) : null;
-  if (unselected !== null) context.inform?.(unselected);
-
+  const kind = exactText(args, "kind") ?? kindNamedBy(args.words, loaded, context.inform);
   const text = freeText(args, "text", io) ?? "Test message from outbox";
   const test = await testDelivery(context, loaded, {
     destination,

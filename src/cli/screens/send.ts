@@ -6,6 +6,8 @@ import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { hasTransport, policyFor, type SettingsReadResult } from "../../settings/settings.ts";
+import type { Args } from "../args/args.ts";
+import { contextOf } from "../args/context.ts";
 import { interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -19,9 +21,10 @@ interface SentMessage extends FirstAttempt {
 export async function sendNow(
   requests: readonly CheckedRequest[],
   loaded: SettingsReadResult,
-  context: Context,
+  args: Args,
   io: Io,
 ): Promise<number> {
+  const context = contextOf(args, io);
   // From here on a signal does not end the process before it releases its claim.
   const interrupts = io.interrupts();
   const terminal = io.terminal().stderr ? await import("./send_terminal.ts") : null;
@@ -39,7 +42,7 @@ export async function sendNow(
     needsRunner ||= isWaiting && claimed?.fault === null;
   }
 
-  if (needsRunner) await terminal?.warnWithoutRunner(loaded, context);
+  if (needsRunner) await terminal?.warnWithoutRunner(loaded, context, args);
   return interrupts.now.aborted ? interruptedCode(interrupts.now) : OK;
 }
 

@@ -1,6 +1,6 @@
 /** What `outbox send` tells a person at a terminal: where and when the message goes. */
 import { basename } from "node:path";
-import { type Context, PLACE_FLAGS } from "../../app/context.ts";
+import type { Context } from "../../app/context.ts";
 import type { EnqueuedNow } from "../../app/enqueue/enqueue_now.ts";
 import { hasRunner } from "../../app/setup/has_runner.ts";
 import { isNamedAfter } from "../../app/setup/secret_files.ts";
@@ -20,6 +20,7 @@ import {
   type SettingsReadResult,
 } from "../../settings/settings.ts";
 import { hasExampleRoute, MESSAGES } from "../../settings/skeleton.ts";
+import { type Args, placeFlags } from "../args/args.ts";
 import type { Io } from "../terminal/io.ts";
 import { dueText } from "./agents.ts";
 
@@ -36,14 +37,19 @@ export function printOutcome(
     : `through ${routeText(settings, kind, deliver_to)}`;
   const where = `to ${shownDestination(deliver_to)} ${route}`;
 
-  const isLater = (not_before ?? 0) > now;
-  const limit = settingFor(settings, kind, refusal === "too soon" ? "pace" : "per_destination");
-  let outcome = `will be sent ${where}`;
-  if (refusal === null) outcome = `was sent ${where}`;
-  else if (refusal === "taken") outcome = `is being sent ${where}`;
-  else if (isLater) outcome += ` ${dueText(answer.next_attempt_at, { now, zone: io.zone })}`;
-  else if (!isDelegated) outcome += ` as soon as ${limit} allows`;
-  io.err(escapeControls(`${message} ${outcome}.`));
+  const outcome = (): string => {
+    if (refusal === null) return `was sent ${where}`;
+    if (refusal === "taken") return `is being sent ${where}`;
+
+    const isLater = (not_before ?? 0) > now;
+    if (isLater)
+      return `will be sent ${where} ${dueText(answer.next_attempt_at, { now, zone: io.zone })}`;
+    if (isDelegated) return `will be sent ${where}`;
+
+    const limit = settingFor(settings, kind, refusal === "too soon" ? "pace" : "per_destination");
+    return `will be sent ${where} as soon as ${limit} allows`;
+  };
+  io.err(escapeControls(`${message} ${outcome()}.`));
 }
 
 function routeText(settings: Settings, kind: string, destination: string): string {
@@ -67,12 +73,9 @@ function receiverOf(policy: RoutePolicy, destination: string): string | null {
 export async function warnWithoutRunner(
   loaded: SettingsReadResult,
   context: Context,
+  args: Args,
 ): Promise<void> {
   if (await hasRunner(context, loaded)) return;
-  const given = PLACE_FLAGS.flatMap((flag) => {
-    const value = context[flag];
-    return value === undefined ? [] : [[flag, value] as const];
-  });
-  const install = `outbox service cron --install${flagsOf(Object.fromEntries(given))}`;
+  const install = `outbox service cron --install${flagsOf(placeFlags(args))}`;
   context.warn(`no runner is active to send it; run ${install}`);
 }

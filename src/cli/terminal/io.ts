@@ -33,6 +33,7 @@ export interface Io extends HostProcess {
   readStdin(buffer: Uint8Array, offset: number): number;
   /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
   isStdinRedirected?(): boolean;
+  /** Says what stdin is connected to. Consumes nothing. */
   stdinType?(): StdinType;
   /** Says what would be lost if the command did not read stdin. Consumes nothing. */
   unreadStdin?(): UnreadStdin;

@@ -70,7 +70,7 @@ function readEnds(io: Io): Ends {
   return { kept: Buffer.concat([start, ...end]), bytes, hasText };
 }
 
-/** Returns the text without as much of its middle as keeps a body with this title from fitting. */
+/** Cuts the middle of the text until it fits into a body, together with the title. */
 export function fittedText(
   { ends, bytes }: LongText,
   title: string | undefined,

@@ -20,7 +20,7 @@ const VALUE = /^(?:("(?:[^"\\\n]|\\.)*")|'(.*?)'|["']?((?:\$\{[^{}\n]*\}|,(?![\s
 const LONGEST_VALUE = 4_096;
 
 export function entriesIn(text: string): Entry[] {
-  const uncommented = text.replace(/(?:^|\s)#.*/gm, "");
+  const uncommented = withoutComments(text);
   return Array.from(uncommented.matchAll(KEY), ({ 0: all, 1: key = "", index }) => {
     const end = index + all.length;
     const rest = uncommented.slice(end, end + LONGEST_VALUE).replace(SEPARATOR, "");
@@ -28,6 +28,22 @@ export function entriesIn(text: string): Entry[] {
     const unquoted = single ?? plain.trim().replace(/["']$/, "");
     return { key, value: double === undefined ? unquoted : String(parseOrText(double)) };
   });
+}
+
+/** The line `routes:`, and the lines below it that are blank or indented further. */
+const ROUTES = /^( *)routes: *\n((?:\1 .*\n?| *\n)*)/gm;
+
+/** Returns the keys that stand directly below `routes`, going by their indentation. */
+export function routeNamesIn(text: string): string[] {
+  return Array.from(withoutComments(text).matchAll(ROUTES)).flatMap(({ 2: block = "" }) => {
+    const keys = Array.from(block.matchAll(/^( +)["']?([^\s"':]+)["']? *:/gm));
+    const indent = keys[0]?.[1];
+    return keys.flatMap(([, spaces, name = ""]) => (spaces === indent ? name : []));
+  });
+}
+
+function withoutComments(text: string): string {
+  return text.replace(/(?:^|\s)#.*/gm, "");
 }
 
 /** Whether the key or the value looks like that of a database. */

@@ -42,11 +42,17 @@ export function isNamedRoute(settings: Settings, name: string): boolean {
 /**
  * Returns the routes from which a mistake in the file may have taken the command or URL. Selecting
  * one that never had any does no harm, because it then uses the default route's.
+ * @param written the names of routes in the file's text, which may not have been parsed
  */
-export function routesWithoutTransport({ dispatch }: Settings): string[] {
-  return [...dispatch.routes].flatMap(([name, route]) =>
-    route === null || hasOwnTransport(route) || BUILT_IN_KINDS.includes(name) ? [] : name,
-  );
+export function routesWithoutTransport(
+  { dispatch: { routes } }: Settings,
+  written: readonly string[],
+): string[] {
+  return [...routes.keys(), ...written].filter((name) => {
+    const route = routes.get(name);
+    const lacksTransport = route === undefined || (route !== null && !hasOwnTransport(route));
+    return lacksTransport && !BUILT_IN_KINDS.includes(name);
+  });
 }
 
 /** Explains the first destination that has the name of a route, although it selects none. */

@@ -2,7 +2,7 @@
 import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { isDuration, parseDuration } from "../core/duration.ts";
 import { nearest } from "../core/text.ts";
-import { type Entry, entriesIn } from "./entries.ts";
+import { type Entry, entriesIn, routeNamesIn } from "./entries.ts";
 import { openSource, placeOfFile } from "./file.ts";
 import { SettingsFileError } from "./file_error.ts";
 import { type LastValid, stillValid } from "./last_valid.ts";
@@ -68,7 +68,10 @@ export function salvage(
   const salvaged = {
     ...reading,
     file,
-    hiddenRoutes: [...(last?.namedRoutes ?? []), ...routesWithoutTransport(settings)],
+    hiddenRoutes: [
+      ...(last?.namedRoutes ?? []),
+      ...routesWithoutTransport(settings, routeNamesIn(text)),
+    ],
     settings: { ...reading.settings, defaults, limits, dispatch },
   };
 

@@ -372,6 +372,21 @@ test.each(["new", "existing", "linked"])(
   },
 );
 
+test("the route still works after the settings have moved to the dotfiles", async () => {
+  using desk = new Desk();
+  await desk.runLine("init --agents");
+  renameSync(desk.settingsFile, desk.file("dotfile.yaml"));
+  symlinkSync("../../dotfile.yaml", desk.settingsFile);
+  expect(await wakeCommand(desk)).toBe(desk.script);
+});
+
+test("the route of a project's settings moves with the project", async () => {
+  using desk = new Desk();
+  mkdirSync(desk.file("project"), { mode: 0o700 });
+  await desk.runLine(`init --agents ${desk.file("project/outbox.yaml")}`);
+  expect(readFileSync(desk.file("project/outbox.yaml"), "utf8")).toContain('["./wake-tmux"]');
+});
+
 test("below a linked directory, a repeat finds the route that it has written", async () => {
   using desk = new Desk();
   mkdirSync(desk.file("dotfiles"), { mode: 0o700 });

@@ -105,6 +105,21 @@ rareTest("neither does a typo in a route that was never valid", async () => {
   expect(home.rows()).toMatchObject([{ kind: "slack" }]);
 });
 
+const USUAL = "dispatch:\n  routes:\n    note:\n      http:\n        to:\n          ops: {}\n";
+
+rareTest.each([
+  ["broken YAML", `${USUAL}    # a comment\n\n    "log": { notify_template: [tee }\n`],
+  ["a second dispatch", `${USUAL}dispatch:\n  routes:\n    log:\n      notify_template: [tee]\n`],
+  ["a second routes", `${USUAL}  routes: # mine\n    log:\n      notify_template: [tee]\n`],
+])("nor does %s around a new route, and a destination stays one", async (_, broken) => {
+  using home = new Workstation();
+  await home.runLine("init");
+  await home.runLine("run --once");
+  home.settingsText(broken);
+  for (const name of ["log", "ops", "http", "me"]) await home.runLine(`send --to ${name} hi`);
+  expect(home.rows().map(({ kind }) => kind)).toEqual(["log", "note", "note", "note"]);
+});
+
 rareTest("on a terminal, send points out a misspelled route", async () => {
   using home = station();
   expect(await home.runLine("send --to slak hi")).toBe("");

@@ -171,6 +171,11 @@ export class RunRecorder {
       if (report !== undefined)
         state = await withStoredMessages(this.before, job, database, context);
       alert = await updateAlert(update, state, report);
+
+      // This run may just have undone what `jobs mute` or `unmute` did to the alert.
+      const mutedUntil = this.presentMute();
+      if (mutedUntil !== state.mutedUntil)
+        alert = await updateAlert(update, { ...state, alert, mutedUntil }, report);
     } catch (error) {
       context.warn(`cannot update the overdue alert: ${errorText(error)}`);
     }
@@ -185,6 +190,11 @@ export class RunRecorder {
     }
     if (report?.event === "failed" && !this.isFileWritable) marks.noteUnfiledReport(report);
     return stored;
+  }
+
+  private presentMute(): number | undefined {
+    const current = this.file.read();
+    return typeof current === "string" ? this.before.mutedUntil : current.mutedUntil;
   }
 
   private failingSince(): number | undefined {

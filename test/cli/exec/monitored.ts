@@ -43,7 +43,7 @@ export async function monitored(
   };
   let machine: Machine | undefined;
   const exits =
-    (code: number, facts: Partial<JobRun> = {}) =>
+    (code: number, facts: Partial<JobRun> = {}, meanwhile?: () => Promise<unknown>) =>
     async (afterS = 0, more: Partial<JobFlags> = {}, command = ["job"]) => {
       home.aheadS += afterS;
       const output = { tails: () => [], writeError: null, isReaderGone: false };
@@ -60,6 +60,7 @@ export async function monitored(
       const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
       const host = rememberHost(context, machine);
       const recorder = noteRun(context, monitoredJob(flags, command, run, context, host), run);
+      await meanwhile?.();
       const { report } = await recordRun(context, recorder, await findRoute(context, recorder));
       return report && JSON.parse(report.request.body);
     };

@@ -34,6 +34,16 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await job.received()).toBe("failed");
   });
 
+  rareTest("a mute that begins or ends while a run is being recorded counts", async () => {
+    await using job = await monitored(engine, { overdueS: 10 * HOUR });
+    await job.succeeds();
+    await job.exits(1, {}, () => jobs(job, "mute job --for 3d"))();
+    expect(await alertsDueInH(job)).toEqual([72]);
+
+    await job.exits(0, {}, () => jobs(job, "unmute job"))();
+    expect(await alertsDueInH(job)).toEqual([11]);
+  });
+
   test("the overdue alert waits for the end of the mute, and returns with unmute", async () => {
     await using job = await monitored(engine, { overdueS: 10 * HOUR, kind: "page", to: "ops" });
     await job.succeeds();

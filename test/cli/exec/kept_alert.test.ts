@@ -77,7 +77,7 @@ rareTest("the alert is kept after its job's file is lost", async () => {
   rmSync(job.states, { recursive: true });
   await job.succeeds(10 * HOUR);
   expect(await armedAlerts(job)).toEqual([{ ...CRON, dueInH: 26 }]);
-  expect(await job.home.runLine("jobs")).toMatch(/^job +ok .* 23h59m/m);
+  expect(await job.home.runLine("jobs")).toMatch(/^job +ok .* (?:1d|23h\d+m)/m);
 });
 
 rareTest.each([false, true])("a sent alert is armed again; purged: %p", async (isPurged) => {

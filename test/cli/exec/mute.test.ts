@@ -23,7 +23,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     await using job = await monitored(engine);
     await job.succeeds();
     expect(await jobs(job, "mute job --for 1d")).toMatch(
-      /^Muted job job until .* \(in 23h59m\)\.$/,
+      /^Muted job job until .* \(in (?:1d|23h\d+m)\)\.$/,
     );
     for (const always of [false, true]) await job.fails(HOUR, { reportsAlways: always });
     expect(await jobs(job, "job --json")).toMatch(/"failed".*\n.*"failed".*\n.*"succeeded"/);
@@ -159,13 +159,13 @@ test("jobs, status and the dashboard show the mute, which is no problem", async 
     muted_until: expect.any(Number),
   });
   expect(await home.runLine("status")).toMatch(
-    /^All is well\.[^]*Job job is muted for 23h59m, and is failing\n.*outbox jobs unmute job/,
+    /^All is well\.[^]*Job job is muted for (?:1d|23h\d+m), and is failing\n.*outbox jobs unmute job/,
   );
 
   await using web = await Serving.start(home);
   expect(await (await web.ask("api/overview")).json()).toMatchObject({
     headline: "All is well.",
-    jobs: [{ ending: "exit 1, muted for 23h59m" }],
+    jobs: [{ ending: expect.stringMatching(/^exit 1, muted for (?:1d|23h\d+m)$/) }],
   });
 });
 

@@ -34,6 +34,11 @@ groups:
         for: 10m
         annotations:
           summary: "Attempts of kind {{ $labels.kind }} start over a minute late"
+      - alert: OutboxFailingSeries
+        # The messages of a schedule or job replace each other, so they leave no dead letter.
+        expr: max by (job, source) (outbox_failing_series) > 0
+        annotations:
+          summary: "A schedule or job of source {{ $labels.source }} keeps failing; run outbox status"
       # These two merge the processes of a scrape job, so that the series outlast a deploy.
       # Each textfile keeps its own series.
       - record: source:outbox_source_up:max

@@ -1,5 +1,5 @@
 /** Prints the recipes that `outbox config route` writes, as whole settings files for the guides. */
-import { limitText, OUTAGE_SETTINGS, type Recipe, RECIPES } from "../../src/settings/recipes.ts";
+import { limitText, type Recipe, RECIPES } from "../../src/settings/recipes.ts";
 
 /** Returns the sections of these services, by their markers. */
 export function recipeSections(...names: readonly string[]): Record<string, () => string> {
@@ -17,7 +17,7 @@ function recipeSection({ name, inputs, limit, http }: Recipe): string {
     "```yaml",
     "# ~/.config/outbox/settings.yaml",
     "dispatch:",
-    ...Object.entries(OUTAGE_SETTINGS).map(([key, value]) => `  ${key}: ${value}`),
+    "  catch_up: true",
     ...(limit === undefined ? [] : [`  ${limit.name}: ${limitText(limit)}`]),
     "  http:",
     http((input) => `${name}.${input}`).replace(/^/gm, "    "),

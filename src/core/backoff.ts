@@ -17,6 +17,9 @@ export const DEFAULT_BACKOFF: Backoff = { baseMs: 30_000, maxMs: 1_800_000, jitt
  */
 export const DEFAULT_MAX_ATTEMPTS = 8;
 
+/** For how long a request is retried if nobody chooses a limit: an outage may last a weekend. */
+const HTTP_RETRY_MS = 3 * 86_400_000;
+
 /** A larger number of attempts is refused as a typing error. */
 export const MAX_ATTEMPTS_LIMIT = 1_000_000;
 
@@ -77,4 +80,17 @@ export function attemptsFor(retryForMs: number, backoff: Backoff, subject = "ret
       `raise backoff.base or backoff.max; at most ${MAX_ATTEMPTS_LIMIT} attempts are allowed`,
     );
   return waits + 1;
+}
+
+/**
+ * Returns the default number of attempts of an HTTP route or a webhook. It is null if the backoff
+ * is too short to fill their time, as in a test.
+ */
+export function httpAttemptsFor(backoff: Backoff): number | null {
+  try {
+    return attemptsFor(HTTP_RETRY_MS, backoff);
+  } catch (error) {
+    if (error instanceof OutboxError) return null;
+    throw error;
+  }
 }

@@ -3,7 +3,6 @@
  * and a trigger refuses all others. docs/reference/guarantees.md is printed from here.
  * `transition.ts` decides which move follows an outcome.
  */
-import { SERIES_FAILING } from "./stored_text.ts";
 
 export const STATUSES = [
   "pending",
@@ -75,10 +74,8 @@ const DEAD_LETTER_REASONS: Readonly<Record<string, string>> = {
 /**
  * Returns why a message was dead-lettered.
  * @param reason the last word of its reason code
- * @param summary its `reason_summary`, which tells the end of a series from a last attempt
  */
-export function deadLetterReason(reason: string, summary: string | null = null): string {
-  if (summary?.includes(SERIES_FAILING) === true) return "it and older messages kept failing";
+export function deadLetterReason(reason: string): string {
   return DEAD_LETTER_REASONS[reason] ?? reason;
 }
 

@@ -50,9 +50,6 @@ export const RETRY_AFTER = " (retry-after)";
 /** Ends the `reason_summary` of a message that expired while its circuit was open. */
 export const BEHIND_CIRCUIT = " behind an open circuit breaker";
 
-/** In the `reason_summary` of the dead letter that ends a series. A duration follows. */
-export const SERIES_FAILING = ", and its series has been failing for ";
-
 /** Returns a `reason_summary` in the words of the commands. A retry is stored as `requeued`. */
 export function shownSummary(summary: string): string {
   return summary

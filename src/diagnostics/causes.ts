@@ -8,7 +8,14 @@ import type { Zone } from "../core/clock.ts";
 import { type Deliverer, hasNeverRun, usesCron } from "./deliverer.ts";
 import { shortDuration } from "../core/duration.ts";
 import { commandIn, type Naming, refOf } from "../core/ref.ts";
-import { byFilter, inShell, fixForMessage, type Fix, runnerFlags } from "./fixes.ts";
+import {
+  endHold,
+  inShell,
+  fixForMessage,
+  type Fix,
+  type PlacedHold,
+  runnerFlags,
+} from "./fixes.ts";
 import { quoted } from "../core/text.ts";
 import { formatTime } from "../core/time.ts";
 
@@ -147,13 +154,9 @@ export function editSettings({ configFlag }: Pick<View, "configFlag">): Fix {
   return inShell("Edit settings", `outbox config edit${configFlag}`, "runner");
 }
 
-export interface BlockingHold {
-  readonly deliver_to: string | null;
-  readonly kind: string | null;
-  readonly ordering_key: string | null;
+export interface BlockingHold extends PlacedHold {
   readonly created_at: number;
   readonly ends_at: number | null;
-  readonly actor: string;
   readonly note: string | null;
   /**
    * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
@@ -164,24 +167,14 @@ export interface BlockingHold {
 export function heldBy(hold: BlockingHold, view: View): Cause {
   if (hold.moving_to !== null) return onItsWay(hold, view);
 
-  const scope = [
-    ["to", "to", hold.deliver_to],
-    ["kind", "kind", hold.kind],
-    ["ordering key", "ordering-key", hold.ordering_key],
-  ] as const;
-  const given = scope.flatMap(([words, flag, value]) =>
-    value === null ? [] : [{ words, flag, value }],
-  );
-
   const brief = `on hold since ${whenText(hold.created_at, view)} (by ${view.personOf(hold.actor)})`;
-  const names = given.map(({ words, flag, value }) =>
-    [words, flag === "to" ? view.shown(value) : value].join(" "),
-  );
+  const names = [
+    ...(hold.deliver_to === null ? [] : [`to ${view.shown(hold.deliver_to)}`]),
+    ...(hold.kind === null ? [] : [`kind ${hold.kind}`]),
+    ...(hold.ordering_key === null ? [] : [`ordering key ${hold.ordering_key}`]),
+  ];
   const why = [brief, ...names].join(", ");
 
-  const params = Object.fromEntries(given.map(({ flag, value }) => [flag, value]));
-  // A hold on all messages can be removed only together with the other holds.
-  const [flags, name] = given.length === 0 ? [{ all: "" }, "End all holds"] : [params, "End hold"];
   return cause({
     is: "held",
     tone: "waits",
@@ -189,7 +182,7 @@ export function heldBy(hold: BlockingHold, view: View): Cause {
     why,
     errorOrNote: hold.note,
     whatNext: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
-    fixes: [byFilter("Resume", "resume", flags, view.naming, name)],
+    fixes: [endHold(hold, view.naming)],
   });
 }
 

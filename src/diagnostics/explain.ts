@@ -170,7 +170,7 @@ function ended(row: Explainable, explainContext: ExplainContext): MessageExplana
   if (row.status === "acked")
     return over(`was acknowledged ${ago}`, "The consumer confirmed receipt.");
   if (row.status === "dead_letter") {
-    const why = deadLetterReason(reason, row.reason_summary);
+    const why = deadLetterReason(reason);
     const errorOrNote = row.last_error;
     return { ...unsent(`was dead-lettered ${ago}: ${why}`, why), tone: "lost", errorOrNote };
   }

@@ -1,5 +1,6 @@
 /** Commands that fix a problem: as text to copy, and in parts for programs without a shell. */
 import type { Dispatch } from "../core/dispatch.ts";
+import { holdOwnerOf } from "../core/hold_owner.ts";
 import { alone, commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
 import { copyable, quoted } from "../core/text.ts";
 
@@ -23,6 +24,8 @@ export interface Fix {
   readonly namedLabel?: string;
   /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
   readonly ids?: readonly string[];
+  /** Set if this `resume` is meant for an application's hold alone, which no command can say. */
+  readonly owner?: "application";
   /** The filters of an `ls` command that lists exactly the messages of the problem. */
   readonly filter?: Fix["params"];
 }
@@ -62,6 +65,27 @@ export function byFilter(
 ): Fix {
   const command = commandIn(`${verb}${flagsOf(params)}`, verb === "retry" ? naming : alone(naming));
   return { label, command, verb, params, namedLabel };
+}
+
+export interface PlacedHold {
+  readonly deliver_to: string | null;
+  readonly kind: string | null;
+  readonly ordering_key: string | null;
+  readonly actor: string;
+}
+
+/** Returns the fix that ends a hold. For an application's hold, the command needs `--force`. */
+export function endHold(hold: PlacedHold, naming: Naming): Fix {
+  const flags = { to: hold.deliver_to, kind: hold.kind, "ordering-key": hold.ordering_key };
+  const given = Object.entries(flags).filter((flag): flag is [string, string] => flag[1] !== null);
+  const isOfAll = given.length === 0;
+  const scope = isOfAll ? { all: "" } : Object.fromEntries(given);
+  if (holdOwnerOf(hold.actor) === "operator")
+    return byFilter("Resume", "resume", scope, naming, "End hold");
+
+  const label = isOfAll ? "End every hold" : "Resume";
+  const forced = byFilter(label, "resume", { ...scope, force: "" }, naming, "End hold");
+  return { ...forced, owner: "application" };
 }
 
 export function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix {

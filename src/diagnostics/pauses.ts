@@ -5,6 +5,7 @@
  * the pause is the cause of a message that is due or has failed. Any other cause stays, but names
  * the pause if it suggests a retry. In both cases, the command that ends the pause comes first.
  */
+import { holdOwnerOf } from "../core/hold_owner.ts";
 import { circuitName } from "../core/circuit_key.ts";
 import { shortReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
@@ -107,7 +108,8 @@ export function endPause(to: string, { naming }: Pick<View, "naming">): Fix {
 /** Returns no command if it would also end a hold, or spell out a URL with possible secrets. */
 function endPauseSafely({ deliver_to: to }: Explainable, explainContext: ExplainContext): Fix[] {
   const endsHold = [...explainContext.holds.values()].some(
-    ({ deliver_to, kind, ordering_key, ends_at }) =>
+    ({ deliver_to, kind, ordering_key, ends_at, actor }) =>
+      holdOwnerOf(actor) === "operator" &&
       deliver_to === to &&
       (kind ?? ordering_key) === null &&
       (ends_at ?? Infinity) > explainContext.now,

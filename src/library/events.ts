@@ -4,6 +4,8 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { shortDuration } from "../core/duration.ts";
 import { errorLine } from "../core/error_line.ts";
 import { ACKNOWLEDGED } from "../core/lifecycle.ts";
+import type { FailingSeries } from "../core/series.ts";
+import { failingText } from "../core/series_reports.ts";
 import { hostClock } from "../platform/host.ts";
 import type { Event } from "../runner/events.ts";
 import type { WorkerEvent } from "./api.ts";
@@ -27,6 +29,7 @@ export class Reporter {
   onRunnerEvent(event: Event): void {
     if (event.kind === "outage" || event.kind === "task failed" || event.kind === "outcome refused")
       return this.problem(withLibraryHint(event.error));
+    if (event.kind === "series failing") return this.problem(seriesError(event.series));
     // `WorkerEvent` has no type for circuit breakers, so they are logged even with a listener.
     if (event.kind === "circuit open" || event.kind === "circuit closed")
       return log(`${shownDestination(event.deliverTo)} ${circuitText(event)}`);
@@ -127,6 +130,13 @@ function withOutcome({ dispatch, move, result, at }: SettledEvent): Dispatch {
     last_error: move.lastError,
     next_attempt_at: move.nextAttemptAt,
   };
+}
+
+function seriesError(series: FailingSeries): Error {
+  const { kind, last_error: error } = series.message;
+  return new Error(
+    `${failingText(series)} (kind ${kind}); last error: ${errorLine(error ?? "unknown")}`,
+  );
 }
 
 function circuitText(event: Extract<Event, { kind: "circuit open" | "circuit closed" }>): string {

@@ -1,13 +1,14 @@
 /** `outbox.hold` and `outbox.resume`. */
-import { isEverything, requireFuture } from "../app/operator/holds.ts";
+import { holdsOver, requireFuture } from "../app/operator/holds.ts";
 import { apply } from "../app/operator/operations.ts";
-import { destinationOf, type Resumed } from "../store/operations.ts";
+import { destinationOf, isEverything } from "../store/operations.ts";
 import type { HoldScope } from "../store/view.ts";
 import type {
   HoldFilter,
   OutboxHoldOptions,
   OutboxHoldResult,
   OutboxResumeOptions,
+  OutboxResumeResult,
 } from "./api.ts";
 import { bad, boolean, checkOptions, nameUpTo, text, time } from "./arguments.ts";
 import { DEFAULT_ACTOR } from "./change_options.ts";
@@ -17,6 +18,7 @@ import { duration, seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
 
 const HOLD_OPTIONS = { for: duration(1), until: time, note: text, actor: text, force: boolean };
+const RESUME_OPTIONS = { actor: text, force: boolean, keep_holds: boolean };
 
 export async function hold(
   { write, check }: ClientParts,
@@ -41,23 +43,26 @@ export async function hold(
 }
 
 export async function resume(
-  { write, check }: ClientParts,
+  { read, write, check }: ClientParts,
   filter: HoldFilter,
   options: OutboxResumeOptions,
-): Promise<Resumed> {
-  checkOptions("resume() options", options, { actor: text, keep_holds: boolean });
+): Promise<OutboxResumeResult> {
+  checkOptions("resume() options", options, RESUME_OPTIONS);
   refuseUndefined("resume", filter);
   if (check) await check("resume", filter);
   const scope = scopeOf(filter);
+  const { actor = DEFAULT_ACTOR, force } = options;
   const only = options.keep_holds ? "circuit" : undefined;
+  if (only && force) throw bad("force cannot be combined with keep_holds", "remove one");
   if (only && destinationOf(scope) === null)
     throw bad(
       "keep_holds leaves nothing to resume for this filter",
       "pass only deliver_to, to close its circuit breakers and end its pauses",
     );
 
-  const which = isEverything(scope) ? "all" : scope;
-  return write((store) => store.resume(which, { actor: options.actor ?? DEFAULT_ACTOR, only }));
+  const resumed = await write((store) => store.resume(scope, { actor, only, force }));
+  const left_holds = only ? [] : await read((store) => holdsOver(store, scope));
+  return left_holds.length === 0 ? resumed : { ...resumed, left_holds };
 }
 
 function scopeOf(filter: HoldFilter): HoldScope {

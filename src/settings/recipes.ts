@@ -53,9 +53,6 @@ export interface Recipe {
   readonly earlier?: { readonly http: Recipe["http"]; readonly flaw: string };
 }
 
-/** What every recipe sets, so that a backlog outlasts an outage. */
-export const OUTAGE_SETTINGS = { retry_for: "3d", catch_up: "true" } as const;
-
 export const RECIPES: readonly Recipe[] = [
   {
     name: "ntfy",

@@ -5,7 +5,7 @@ import { type SettingChange, changedText, missingIn, parsed, writtenAt } from ".
 import { decode } from "./contents.ts";
 import type { SettingsFile } from "./file.ts";
 import { explain } from "./mistakes.ts";
-import { type RecipeLimit, limitText, OUTAGE_SETTINGS, type Recipe } from "./recipes.ts";
+import { type RecipeLimit, limitText, type Recipe } from "./recipes.ts";
 import { hasOwnTransport, hasTransport, type RoutePolicy, type Settings } from "./settings.ts";
 import { ALERT_EVENTS, hasExampleRoute } from "./skeleton.ts";
 
@@ -105,25 +105,13 @@ function withLimitedRoute(
       changes,
     };
 
-  let result: EditedRoute = attempt(original, changes, kind);
-  if (result.text === null) return result;
+  const plain = attempt(original, changes, kind);
+  if (plain.text === null || !isUnset("dispatch", "catch_up")) return plain;
 
-  const hasRetries = [["dispatch"], section].some(
-    (at) => !isUnset(...at, "retry_for") || !isUnset(...at, "max_attempts"),
-  );
-  const wanted = [
-    ...(hasRetries ? [] : [{ path: [...section, "retry_for"], yaml: OUTAGE_SETTINGS.retry_for }]),
-    ...(isUnset("dispatch", "catch_up")
-      ? [{ path: ["dispatch", "catch_up"], yaml: OUTAGE_SETTINGS.catch_up }]
-      : []),
-  ];
-
-  // The route works without these, so each is left out if it would affect another route.
-  for (const change of wanted.toReversed()) {
-    const better = attempt(original, [change, ...result.changes], kind);
-    if (better.text !== null) result = better;
-  }
-  return result;
+  // The route works without `catch_up`, so that is left out if it would affect another route.
+  const catchUp = { path: ["dispatch", "catch_up"], yaml: "true" };
+  const better = attempt(original, [catchUp, ...plain.changes], kind);
+  return better.text === null ? plain : better;
 }
 
 /**

@@ -4,7 +4,13 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { filtersIn, type FilterType } from "../core/filters.ts";
 import { HIDDEN } from "../core/text.ts";
 import type { ChangeBatchOptions } from "./batches.ts";
-import { type BulkAction, countRefused, type Resumed, type ChangeCounts } from "./operations.ts";
+import {
+  type BulkAction,
+  countRefused,
+  isEverything,
+  type Resumed,
+  type ChangeCounts,
+} from "./operations.ts";
 import type { Hold, HoldScope, Selection } from "./view.ts";
 
 /** A row of `admin_events`, without its time and its actor. */
@@ -52,12 +58,14 @@ export function holdEntry(scope: HoldScope, { note, ends_at }: Hold): AuditEntry
 
 /** Returns null if nothing ended. */
 export function resumeEntry(
-  scope: HoldScope | "all",
+  scope: HoldScope,
   { holds, circuit }: Resumed,
+  force: boolean,
 ): AuditEntry | null {
   if (holds === 0 && circuit === null) return null;
   const closed = circuit === null ? {} : { circuit_closed: true };
-  const details = { ...namesOf(scope), ended: holds, ...closed };
+  const names = isEverything(scope) ? { all: true } : namesOf(scope);
+  const details = { ...names, ended: holds, ...closed, ...(force && { force }) };
   return { action: "dispatch.resume", target: null, details };
 }
 
@@ -68,9 +76,7 @@ export function resetEntry(deliverTo: string): AuditEntry {
   return { action: "dispatch.resume", target: null, details };
 }
 
-function namesOf(scope: HoldScope | "all"): object {
-  if (scope === "all") return { all: true };
-  const { deliverTo, kind, orderingKey } = scope;
+function namesOf({ deliverTo, kind, orderingKey }: HoldScope): object {
   return { deliver_to: deliverTo && shownDestination(deliverTo), kind, ordering_key: orderingKey };
 }
 

@@ -26,13 +26,7 @@ import { noteLine } from "../diagnostics/fixes.ts";
 import { erasesOwner } from "../store/batches.ts";
 import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
-import {
-  commandOf,
-  operationIn,
-  readChangeRequest,
-  scheduleIn,
-  splitBySource,
-} from "./change_request.ts";
+import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
 import { changeCounted, changeListed, outOfDate } from "./confirmed_change.ts";
 import { reportHold, withEarlierHolds } from "./hold_plan.ts";
@@ -86,11 +80,7 @@ export class ChangePlans {
 
     const targets = splitBySource(query).flatMap((part) => {
       const { operation, sources } = readChangeRequest(part, all, { ...context, warn });
-      return sources.map((source) => ({
-        source,
-        operation: operationIn(source, operation, query, all),
-        ids: part.getAll("id"),
-      }));
+      return sources.map((source) => ({ source, operation, ids: part.getAll("id") }));
     });
 
     const effects: Part[] = [];
@@ -294,7 +284,7 @@ async function applyPart(
     if (operation.only === "circuit" && resumed.wasRateLimited !== true)
       say(`the circuit breaker ${isDone ? `for ${resumed.circuit} was reset` : "is not open"}`);
     else if (isDone) for (const what of resumedParts(resumed)) say(`${what} ended`);
-    else say(notHeldText(operation.scope, naming));
+    else say(notHeldText(operation.scope, resumed.left.length > 0, naming));
     return isDone;
   }
 

@@ -37,6 +37,7 @@ const SWITCH = v.pipe(
 );
 
 const ONLY = v.pipe(ONE, v.optional(v.picklist(["hold", "circuit"], cannotBe)));
+const OWNER = v.pipe(ONE, v.optional(v.literal("application", cannotBe)));
 const SCOPE = { all: SWITCH, to: ONE, kind: ONE, "ordering-key": ONE };
 const FILTERS = FILTER_LIST.map(
   ({ flag, type }) => [flag, type === "switch" ? SWITCH : isRepeatable(type) ? LIST : ONE] as const,
@@ -60,7 +61,7 @@ const REQUEST = v.variant("verb", [
   v.strictObject({ verb: v.literal("cancel"), ...MESSAGES, force: SWITCH }),
   v.strictObject({ verb: v.literal("purge"), ...MESSAGES }),
   v.strictObject({ verb: v.literal("hold"), ...SCOPE, for: ONE, note: ONE }),
-  v.strictObject({ verb: v.literal("resume"), ...SCOPE, only: ONLY }),
+  v.strictObject({ verb: v.literal("resume"), ...SCOPE, only: ONLY, owner: OWNER, force: SWITCH }),
   v.strictObject({ verb: v.literal("seen") }),
 ]);
 
@@ -124,20 +125,6 @@ export function readChangeRequest(
   return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
 
-/**
- * Returns the operation for one source of a request. Like the commands, a request that names no
- * source spares the library's holds outside the main one.
- */
-export function operationIn(
-  source: Source,
-  operation: Operation,
-  query: URLSearchParams,
-  [main]: readonly Source[],
-): Operation {
-  const sparesApplication = !query.has("source") && source !== main;
-  return "scope" in operation ? { ...operation, sparesApplication } : operation;
-}
-
 function operationOf(
   input: v.InferOutput<typeof REQUEST>,
   refs: readonly MessageRef[],
@@ -150,7 +137,7 @@ function operationOf(
     if (scope === null) throw missingScope(input.verb);
     return input.verb === "hold"
       ? { verb: "hold", scope, forS: parseHoldDuration(input.for), note: input.note ?? null }
-      : { verb: "resume", scope: input.all ? "all" : scope, only: input.only };
+      : { verb: "resume", scope, only: input.only, owner: input.owner, force: input.force };
   }
 
   const change = parseChange(input.verb, { force: false, ...input }, context);
@@ -181,8 +168,9 @@ export function commandOf(
 ): string {
   const { verb } = operation;
   const flags = new URLSearchParams(query);
-  for (const name of ["verb", "source", "id", "only"]) flags.delete(name);
-  if (operation.verb === "hold" && operation.force === true) flags.set("force", "");
+  for (const name of ["verb", "source", "id", "only", "owner"]) flags.delete(name);
+  const shortensHold = operation.verb === "hold" && operation.force === true;
+  if (shortensHold || query.has("owner")) flags.set("force", "");
   if ("filter" in operation) {
     flags.delete("all");
     for (const { flag, field } of FILTER_LIST.filter(({ type }) => type === "time")) {

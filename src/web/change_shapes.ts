@@ -3,7 +3,8 @@
  *
  * `GET api/preview?verb=VERB&...` returns a `Preview`. The other parameters are `id`, or flags of
  * the command by their names; `all` has no value. Without `source`, a filter means every source.
- * `id` may be repeated. `only=hold` or `only=circuit` keeps `resume` from ending the other too.
+ * `id` may be repeated. `only=hold` or `only=circuit` keeps `resume` from ending the other too,
+ * and `owner=application` has it end the application's hold in place of an operator's.
  *
  * `POST api/change?plan=PLAN` does what the preview said, and returns a `ChangeReport`. It changes
  * only the messages that the preview has counted.

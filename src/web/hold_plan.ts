@@ -1,42 +1,52 @@
 /**
  * A hold in the dashboard: it shortens an earlier hold only if its dialog has said so. The dialog
- * also names the library's holds that a change of all sources leaves.
+ * of a `resume` names the holds that stay.
  */
 import type { Context } from "../app/context.ts";
 import {
   earlierHoldText,
   keptHoldText,
-  MOST_SPARED_NAMED,
-  sparedHoldText,
+  leftHoldText,
+  moreLeftText,
+  MOST_LEFT_NAMED,
 } from "../app/operator/hold_text.ts";
-import { hasScope, type PlannedHold, plannedHold, sparedHolds } from "../app/operator/holds.ts";
+import { type PlannedHold, plannedHold, plannedResume } from "../app/operator/holds.ts";
 import { heldText } from "../app/operator/operation_text.ts";
-import type { HoldOperation } from "../app/operator/operations.ts";
+import type { HoldOperation, ResumeOperation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
-import { count } from "../core/format.ts";
-import { effectOfHold } from "../store/holds.ts";
+import { ownHolds } from "../store/holds.ts";
 import type { Store } from "../store/store.ts";
 
 type NotedEffect = Effect & { readonly endNote?: string };
 
-/** Adds the note about the earlier holds that an effect changes or spares. */
+/** Adds the note about the earlier holds that an effect changes or leaves. */
 export async function withEarlierHolds(
   effect: Effect,
   store: Store,
   context: Context,
 ): Promise<NotedEffect> {
   const { operation } = effect;
-  const spared = "scope" in operation ? await sparedHolds(store, operation) : [];
-  if (spared.length === 0) return withShortening(effect, store, context);
+  if (operation.verb === "hold") return withShortening(effect, operation, store, context);
+  const endsHold = operation.verb === "resume" && operation.only !== "circuit";
+  return endsHold ? withLeftHolds(effect, operation, store, context) : effect;
+}
 
-  const named = spared
-    .slice(0, MOST_SPARED_NAMED)
-    .map((hold) => sparedHoldText(hold, context.zone));
-  const more = spared.length - named.length;
-  if (more > 0) named.push(`the library keeps ${count(more, "more hold")}`);
-  const { endNote, ...planned } = await withShortening(effect, store, context);
-  // No command is shown for this source, because one with `--source` would not spare these holds.
-  return { ...planned, leavesOther: true, endNote: [...named, endNote ?? []].flat().join("; ") };
+async function withLeftHolds(
+  effect: Effect,
+  { scope, owner, force }: ResumeOperation,
+  store: Store,
+  { actor, zone }: Context,
+): Promise<NotedEffect> {
+  const { holds, left } = await plannedResume(store, scope, { actor, owner, force, only: "hold" });
+  if (left.length === 0) return effect;
+
+  const named = left.slice(0, MOST_LEFT_NAMED).map((hold) => leftHoldText(hold, zone));
+  if (left.length > named.length) named.push(moreLeftText(left.length - named.length));
+
+  // The command for an application's hold has `--force`, and is not shown if that would end more.
+  const forced = await plannedResume(store, scope, { actor, force: true, only: "hold" });
+  const endsMore = owner === "application" && forced.holds > holds;
+  return { ...effect, ...(endsMore && { leavesOther: true }), endNote: named.join("; ") };
 }
 
 /**
@@ -45,19 +55,16 @@ export async function withEarlierHolds(
  */
 async function withShortening(
   effect: Effect,
+  operation: HoldOperation,
   store: Store,
   { actor, zone }: Context,
 ): Promise<NotedEffect> {
-  const { operation } = effect;
-  if (operation.verb !== "hold") return effect;
   const longerIn = async (open: Store): Promise<PlannedHold | null> => {
     const hold = await plannedHold(open, operation.scope, { ...operation, actor });
     return hold.kept === true ? hold : null;
   };
 
-  const ofScope = (await store.holds()).filter((hold) => hasScope(hold, operation.scope));
-  const [earlier] =
-    effectOfHold(ofScope, { ...operation, actor }, await store.now()).replaced ?? [];
+  const [earlier] = ownHolds(await store.holds(), operation.scope, actor);
   const hasEnd = operation.forS !== null || operation.until !== undefined;
   if (earlier?.ends_at != null && !hasEnd)
     return { ...effect, endNote: `this removes the end of ${earlierHoldText(earlier, zone)}` };

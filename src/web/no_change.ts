@@ -7,6 +7,7 @@ import type {
 } from "../app/operator/operations.ts";
 import { escapeControls } from "../core/text.ts";
 import { erasesOwner } from "../store/batches.ts";
+import { isEverything } from "../store/operations.ts";
 
 /** @param hasRefusals whether messages match but are left alone, for which notes give reasons */
 export function whyNoChange(operation: Operation, hasRefusals: boolean): string {
@@ -16,8 +17,8 @@ export function whyNoChange(operation: Operation, hasRefusals: boolean): string 
   return hasRefusals ? "Every matching message would be left unchanged." : whyNoMatch(operation);
 }
 
-function whyNoResume({ scope, only }: ResumeOperation): string {
-  if (scope === "all") return "There are no holds any more.";
+function whyNoResume({ scope, only, force }: ResumeOperation): string {
+  if (isEverything(scope)) return `There is no hold${force ? "" : " on all messages"} any more.`;
   return only === "circuit"
     ? `No circuit breaker or rate limit pause is stopping the ${scopeText(scope)} any more.`
     : `There is no hold on the ${scopeText(scope)} any more.`;

@@ -296,7 +296,7 @@ export interface Messages extends CommonViewFields {
   readonly reasons: readonly FilterChoice[];
   /** The holds and open circuit breakers of the selected destination, kind or ordering key. */
   readonly blockers: readonly ShownProblem[];
-  /** Whether each listed source already has a hold with exactly the scope of this filter. */
+  /** Whether each listed source already has an operator's hold with exactly the scope of this filter. */
   readonly isHeld: boolean;
   /** On the first page of a search: matches in what `search` does not cover. */
   readonly suggestions: readonly Suggestion[];

@@ -54,6 +54,36 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect((await app.cli("status")).stdout).toContain("Cannot run schedule bad");
   });
 
+  test("a schedule that keeps failing is an error event and a metric, until it succeeds", async () => {
+    await using app = await application(engine);
+    // Each attempt lasts until the next occurrence has replaced it, so no message ends by itself.
+    const outbox = app.outbox({ report: { max_attempts: 1 } });
+    const errors: string[] = [];
+    let isDown = true;
+    const report = async () => {
+      if (!isDown) return;
+      await until(async () => (await outbox.list({ status: "pending" })).length > 0);
+      throw new Error("no network");
+    };
+    const worker = outbox.work(
+      { report },
+      {
+        schedules: { tick: { ...schedules.tick, replace: true } },
+        on_event: (event) => void (event.type === "error" && errors.push(event.error.message)),
+      },
+    );
+    const metric = async () =>
+      /^outbox_failing_series\S* (\d+)$/m.exec(await outbox.metrics())?.[1];
+
+    await until(() => errors.length > 0);
+    await until(async () => (await metric()) === "1");
+    isDown = false;
+    await until(async () => (await metric()) === "0");
+    await worker.stop();
+    expect(errors).toEqual([expect.stringMatching(/schedule tick have been failing.*no network/)]);
+    expect(await outbox.list({ status: "dead_letter" })).toEqual([]);
+  });
+
   test("a worker that resumes a schedule makes up nothing", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

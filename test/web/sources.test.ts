@@ -1,5 +1,7 @@
 /** The dashboard's links and changes, if there are several sources. */
 import { describe, expect, test } from "bun:test";
+import { stepsOfFixes } from "../../src/web/page/steps.ts";
+import { queryOf } from "../../src/web/page/url.ts";
 import { twoSources } from "../fixtures/two_sources.ts";
 import { ENGINES } from "../support/engine_home.ts";
 import { Looking } from "./looking.ts";
@@ -48,21 +50,43 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     expect(await web.change(last)).toMatchObject({ isDone: true });
   });
 
-  test("ending a hold in all sources leaves the library's, even after Hold", async () => {
+  test("Hold and its end leave the library's hold, in any source", async () => {
+    await using place = await twoSources(engine);
+    for (const source of ["default", "shop"]) await place.holdByLibrary(source);
+    await using web = await Serving.start(place.home);
+    for (const query of ["verb=hold&for=1h", "verb=hold"])
+      expect(await web.change(await web.preview(`${query}&to=me`))).toMatchObject({ isDone: true });
+
+    const preview = await web.preview("verb=resume&only=hold&to=me");
+    expect(preview.notes).toContainEqual(expect.stringMatching(/^In shop: .*by library/));
+    expect(await web.change(preview)).toMatchObject({ isDone: true });
+    for (const source of ["default", "shop"])
+      expect(await place.holdsIn(source)).toMatchObject([{ actor: "library", ends_at: null }]);
+  });
+
+  test.each([
+    ["shop: On hold .*by library", ["default uid", "shop uid"], ""],
+    ["shop: On hold .*by (?!library)", ["default uid", "shop library"], "--source shop"],
+    ["default: On hold", ["shop library", "shop uid"], "--source default"],
+  ])("End hold beside %p ends only that hold", async (beside, left, command) => {
     await using place = await twoSources(engine);
     await place.holdByLibrary("shop");
+    await place.home.runLine("hold --to me");
     await using web = await Serving.start(place.home);
-    for (const query of ["verb=hold&for=1h", "verb=hold", "verb=resume&only=hold"]) {
-      const preview = await web.preview(`${query}&to=me`);
-      expect(preview.notes).toContainEqual(expect.stringMatching(/^In shop: .*by library/));
-      expect(preview.command).toMatch(/^outbox \w+ .*--source default$/);
-      expect(await web.change(preview)).toMatchObject({ isDone: true });
-    }
-    expect(await place.holdsIn("default")).toEqual([]);
-    expect(await place.holdsIn("shop")).toMatchObject([{ actor: "library", ends_at: null }]);
 
-    await web.change(await web.preview("verb=resume&only=hold&to=me&source=shop"));
-    expect(await place.holdsIn("shop")).toEqual([]);
+    const { blockers } = await new Looking(place.home).messages("to=me");
+    const problem = blockers.find(({ why }) => new RegExp(beside).test(why));
+    const [{ verb, params }] = stepsOfFixes(problem?.remedies ?? []);
+    const preview = await web.preview(queryOf([["verb", verb], ...params]));
+    // No command ends the library's hold without the operator's.
+    expect(preview).toMatchObject({
+      title: "1 hold will end",
+      command: command && `outbox resume --to me ${command}`,
+    });
+
+    await web.change(preview);
+    const holds = await place.home.jsonInProcess(["hold"]);
+    expect(holds.map(({ source, actor }) => `${source} ${actor.split(" ")[0]}`)).toEqual(left);
   });
 });
 

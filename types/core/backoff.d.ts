@@ -30,3 +30,8 @@ export declare function retriesLastMs(attempts: number, backoff: Backoff): numbe
  *   attempts are needed
  */
 export declare function attemptsFor(retryForMs: number, backoff: Backoff, subject?: string): number;
+/**
+ * Returns the default number of attempts of an HTTP route or a webhook. It is null if the backoff
+ * is too short to fill their time, as in a test.
+ */
+export declare function httpAttemptsFor(backoff: Backoff): number | null;

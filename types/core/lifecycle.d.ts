@@ -1,3 +1,8 @@
+/**
+ * The statuses of a message and the moves between them, as data. The database holds the same moves,
+ * and a trigger refuses all others. docs/reference/guarantees.md is printed from here.
+ * `transition.ts` decides which move follows an outcome.
+ */
 export declare const STATUSES: readonly ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 export type Status = (typeof STATUSES)[number];
 /** All moves (docs/internals/decisions.md#lifecycle). A new row has `from: null`. */
@@ -133,8 +138,7 @@ export declare function shortReason(reason: string): string;
 /**
  * Returns why a message was dead-lettered.
  * @param reason the last word of its reason code
- * @param summary its `reason_summary`, which tells the end of a series from a last attempt
  */
-export declare function deadLetterReason(reason: string, summary?: string | null): string;
+export declare function deadLetterReason(reason: string): string;
 /** The `reason_summary` of an acknowledged message. */
 export declare const ACKNOWLEDGED: string;

@@ -97,6 +97,11 @@ export interface AttemptLimit {
     /** Whether `maxAttempts` is a count or stands for `retry_for`. Absent for the default limit. */
     readonly retryLimit?: "count" | "time" | undefined;
 }
+/** The limit that its first attempt gives a message whose producer has chosen none. */
+export interface DeliveryLimit extends AttemptLimit {
+    /** Set if a message that needs an acknowledgement keeps its limit. */
+    readonly exceptAck?: true;
+}
 /** Limits of a request. The settings may change them; the library uses the defaults. */
 export interface RequestLimits extends AttemptLimit {
     /** Largest body, in bytes of UTF-8. */

@@ -1,7 +1,7 @@
 import type { Zone } from "../core/clock.js";
 import { type Deliverer } from "./deliverer.js";
 import { type Naming } from "../core/ref.js";
-import { type Fix } from "./fixes.js";
+import { type Fix, type PlacedHold } from "./fixes.js";
 /**
  * `lost`: a message was dead-lettered, or nothing can be sent. `blocked`: a blocker delays it.
  * `waits`: it waits as intended. `over`: it has ended.
@@ -80,13 +80,9 @@ export type CommandFault = {
 export declare function noCommand(fault: CommandFault, view: View): Cause;
 /** Returns the command that opens the settings at the wrong line. */
 export declare function editSettings({ configFlag }: Pick<View, "configFlag">): Fix;
-export interface BlockingHold {
-    readonly deliver_to: string | null;
-    readonly kind: string | null;
-    readonly ordering_key: string | null;
+export interface BlockingHold extends PlacedHold {
     readonly created_at: number;
     readonly ends_at: number | null;
-    readonly actor: string;
     readonly note: string | null;
     /**
      * The target database, if `outbox move` made this hold. Then `note` is the name of its source.

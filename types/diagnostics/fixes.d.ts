@@ -21,6 +21,8 @@ export interface Fix {
     readonly namedLabel?: string;
     /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
     readonly ids?: readonly string[];
+    /** Set if this `resume` is meant for an application's hold alone, which no command can say. */
+    readonly owner?: "application";
     /** The filters of an `ls` command that lists exactly the messages of the problem. */
     readonly filter?: Fix["params"];
 }
@@ -37,6 +39,14 @@ export declare function fixForMessage(labels: string | Labels, verb: "retry" | "
  * byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
  */
 export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", params: Fix["params"], naming: Naming, namedLabel?: string): Fix;
+export interface PlacedHold {
+    readonly deliver_to: string | null;
+    readonly kind: string | null;
+    readonly ordering_key: string | null;
+    readonly actor: string;
+}
+/** Returns the fix that ends a hold. For an application's hold, the command needs `--force`. */
+export declare function endHold(hold: PlacedHold, naming: Naming): Fix;
 export declare function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix;
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
 export declare function flagsOf(params: Fix["params"]): string;

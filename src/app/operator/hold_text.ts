@@ -1,5 +1,6 @@
 /** The sentences in which the CLI and the dashboard name a hold that somebody placed earlier. */
 import type { Zone } from "../../core/clock.ts";
+import { count } from "../../core/format.ts";
 import { formatTime } from "../../core/time.ts";
 import type { Hold } from "../../store/view.ts";
 import { personOf } from "../status/surroundings.ts";
@@ -18,9 +19,13 @@ export function keptHoldText(hold: PlannedHold, zone: Zone): string {
 }
 
 /** An application may have a hold for each of its customers. */
-export const MOST_SPARED_NAMED = 5;
+export const MOST_LEFT_NAMED = 5;
 
-/** Names a hold of the library that a `resume` leaves. */
-export function sparedHoldText(hold: Hold, zone: Zone): string {
+/** Names a hold that a `resume` leaves. */
+export function leftHoldText(hold: Hold, zone: Zone): string {
   return `${scopeText(scopeOfHold(hold))} stay under ${earlierHoldText(hold, zone)}`;
+}
+
+export function moreLeftText(more: number): string {
+  return `${count(more, "more hold")} ${more === 1 ? "stays" : "stay"} in effect`;
 }

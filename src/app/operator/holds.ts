@@ -1,31 +1,19 @@
 /** Questions about holds and their scopes. */
 import { OutboxError } from "../../core/errors.ts";
 import {
-  effectOfHold,
+  endedByResume,
   type HoldOptions,
   type HoldResult,
-  isHeldByApplication,
+  outlasting,
+  ownHolds,
   requestedEnd,
 } from "../../store/holds.ts";
 import { destinationOf, type Resumed, type ResumeOptions } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Hold, HoldScope, Selection } from "../../store/view.ts";
 
-export function hasScope(hold: Hold, scope: HoldScope): boolean {
-  return (
-    hold.deliver_to === scope.deliverTo &&
-    hold.kind === scope.kind &&
-    hold.ordering_key === scope.orderingKey
-  );
-}
-
 export function scopeOfHold({ deliver_to, kind, ordering_key }: Hold): HoldScope {
   return { deliverTo: deliver_to, kind, orderingKey: ordering_key };
-}
-
-/** Whether the scope covers all messages. */
-export function isEverything({ deliverTo, kind, orderingKey }: HoldScope): boolean {
-  return deliverTo === null && kind === null && orderingKey === null;
 }
 
 /** Leaves out the holds that have ended. The next claim removes them from the database. */
@@ -73,11 +61,11 @@ export async function plannedHold(
   options: HoldOptions,
 ): Promise<PlannedHold> {
   const now = await store.now();
-  const earlier = (await store.holds()).filter((hold) => hasScope(hold, scope));
-  const { longer, replaced } = effectOfHold(earlier, options, now);
+  const own = ownHolds(await store.holds(), scope, options.actor);
+  const longer = outlasting(own, options, now);
   if (longer !== undefined) return { ...longer, kept: true };
 
-  const before = replaced?.[0];
+  const [before] = own;
   return {
     id: before?.id ?? null,
     deliver_to: scope.deliverTo,
@@ -91,39 +79,44 @@ export async function plannedHold(
   };
 }
 
-/** Returns the holds of this scope that the library placed, if the operation spares them. */
-export async function sparedHolds(
-  store: Store,
-  { scope, only, sparesApplication }: ResumeRequest,
-): Promise<readonly Hold[]> {
-  if (sparesApplication !== true || only === "circuit") return [];
-  const now = await store.now();
-  return (await store.holds()).filter(
-    (hold) => isHeldByApplication(hold, now) && (scope === "all" || hasScope(hold, scope)),
+/** Returns the holds that keep back some messages of this scope, apart from those of a move. */
+export async function holdsOver(store: Store, scope: HoldScope): Promise<readonly Hold[]> {
+  const meets = (held: string | null, wanted: string | null): boolean =>
+    held === null || wanted === null || held === wanted;
+  return (await currentHolds(store)).filter(
+    ({ deliver_to, kind, ordering_key, moving_to }) =>
+      moving_to === null &&
+      meets(deliver_to, scope.deliverTo) &&
+      meets(kind, scope.kind) &&
+      meets(ordering_key, scope.orderingKey),
   );
 }
 
-type ResumeRequest = Omit<ResumeOptions, "actor"> & { readonly scope: HoldScope | "all" };
-
 export interface ResumeResult extends Resumed {
+  /** The holds that still keep back some messages of the scope. */
+  readonly left: readonly Hold[];
   /** Set if `circuit` was paused by the receiver's rate limit, and no circuit breaker was open. */
   readonly wasRateLimited?: true;
 }
 
 /** Returns what a `resume` would end. */
-export async function plannedResume(store: Store, request: ResumeRequest): Promise<ResumeResult> {
-  const { scope, only } = request;
-  const spared = new Set((await sparedHolds(store, request)).map(({ id }) => id));
-  const all = only === "circuit" ? [] : await store.holds();
-  const holds = all.filter(({ id, moving_to }) => moving_to === null && !spared.has(id));
-  if (scope === "all") return { holds: holds.length, circuit: null };
-  const destination = only === "hold" ? null : destinationOf(scope);
+export async function plannedResume(
+  store: Store,
+  scope: HoldScope,
+  options: ResumeOptions,
+): Promise<ResumeResult> {
+  const ended = new Set(endedByResume(await store.holds(), scope, options).map(({ id }) => id));
+  const left = (await holdsOver(store, scope)).filter(({ id }) => !ended.has(id));
+
+  const destination = options.only === "hold" ? null : destinationOf(scope);
+  if (destination === null) return { holds: ended.size, circuit: null, left };
   const isThere = ({ deliver_to }: { deliver_to: string }): boolean => deliver_to === destination;
   const isOpen = (await store.circuits()).some(isThere);
   const isOnlyPaused = !isOpen && (await store.pauses()).some(isThere);
 
   return {
-    holds: holds.filter((hold) => hasScope(hold, scope)).length,
+    holds: ended.size,
+    left,
     circuit: isOpen || isOnlyPaused ? destination : null,
     ...(isOnlyPaused && { wasRateLimited: true }),
   };

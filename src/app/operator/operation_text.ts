@@ -9,13 +9,14 @@ import type { Note } from "../../diagnostics/fixes.ts";
 import {
   type BulkChangeProgress,
   countRefused,
+  isEverything,
   type OperatorOutcome,
   type Skip,
   SKIPS,
 } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
-import { isEverything, type PlannedHold, type ResumeResult } from "./holds.ts";
+import type { PlannedHold, ResumeResult } from "./holds.ts";
 import { gapOf, type MessageChange, startOf } from "./operations.ts";
 
 const PARTICIPLE = { retry: "retried", cancel: "cancelled", purge: "purged" } as const;
@@ -307,11 +308,14 @@ export function heldText(
   return escapeControls(`${scopeText(scope)} ${dryRun ? "would be" : "are"} on hold until ${end}`);
 }
 
-export function notHeldText(scope: HoldScope | "all", naming: Naming): string {
-  return scope === "all"
-    ? "nothing to resume: there are no holds"
-    : `nothing to resume: no hold applies to exactly the ${scopeText(scope)}; ` +
-        `list holds with ${commandIn("hold", naming)}`;
+/** @param hasOthers whether holds of other scopes keep back some of these messages */
+export function notHeldText(scope: HoldScope, hasOthers: boolean, naming: Naming): string {
+  const list = `list holds with ${commandIn("hold", naming)}`;
+  if (!isEverything(scope))
+    return `nothing to resume: no hold applies to exactly the ${scopeText(scope)}; ${list}`;
+  return hasOthers
+    ? "nothing to resume: no hold applies to all messages; add --force to end every hold"
+    : "nothing to resume: there are no holds";
 }
 
 /** Returns what was resumed, as subjects of a sentence. */

@@ -25,7 +25,7 @@ export type MessageChangeByIds = MessageChange & { readonly refs: readonly Messa
 export type MessageChangeByFilter = MessageChange &
   Pick<ChangeManyOptions, "counted"> & { readonly filter: FlagFilter };
 
-export interface HoldOperation extends Pick<ResumeOptions, "sparesApplication"> {
+export interface HoldOperation {
   readonly verb: "hold";
   readonly scope: HoldScope;
   /** Null holds until resumed. */
@@ -37,9 +37,9 @@ export interface HoldOperation extends Pick<ResumeOptions, "sparesApplication"> 
   readonly force?: boolean | undefined;
 }
 
-export interface ResumeOperation extends Pick<ResumeOptions, "only" | "sparesApplication"> {
+export interface ResumeOperation extends Omit<ResumeOptions, "actor"> {
   readonly verb: "resume";
-  readonly scope: HoldScope | "all";
+  readonly scope: HoldScope;
 }
 
 export type Operation =
@@ -111,25 +111,27 @@ export async function apply(
   }
 
   if (operation.verb === "hold") {
-    const { scope, forS, until, note, force, sparesApplication } = operation;
-    const hold = { actor, forS, until, note, force, sparesApplication };
+    const { scope, forS, until, note, force } = operation;
+    const hold = { actor, forS, until, note, force };
     return dryRun ? plannedHold(store, scope, hold) : store.hold(scope, hold);
   }
-  if (operation.verb === "resume")
-    return dryRun ? plannedResume(store, operation) : resume(store, operation, actor);
+  if (operation.verb === "resume") {
+    const { scope, only, owner, force } = operation;
+    return (dryRun ? plannedResume : resume)(store, scope, { actor, only, owner, force });
+  }
   return dryRun ? undefined : store.markSeen();
 }
 
 async function resume(
   store: Store,
-  { scope, only, sparesApplication }: ResumeOperation,
-  actor: string,
+  scope: HoldScope,
+  options: ResumeOptions,
 ): Promise<ResumeResult> {
   // `store.resume` reports an open circuit and a rate limit pause alike, but the plan does not.
-  const planned = await plannedResume(store, { scope });
-  const resumed = await store.resume(scope, { actor, only, sparesApplication });
+  const planned = await plannedResume(store, scope, options);
+  const resumed = await store.resume(scope, options);
   const wasRateLimited = resumed.circuit !== null && planned.wasRateLimited === true;
-  return wasRateLimited ? { ...resumed, wasRateLimited } : resumed;
+  return { ...resumed, left: planned.left, ...(wasRateLimited && { wasRateLimited }) };
 }
 
 /** Returns the seconds between the due times of two messages, or 0 if they are not spread. */

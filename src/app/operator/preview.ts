@@ -2,11 +2,13 @@
 import { hasTextFilter } from "../../core/filters.ts";
 import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { erasesOwner, leftUnfinished, selectsWaiting, targeted } from "../../store/batches.ts";
+import { endedByResume } from "../../store/holds.ts";
 import type {
   ChangeManyOptions,
   Counted,
   OperatorOutcome,
   BulkChangeProgress,
+  ResumeOptions,
 } from "../../store/operations.ts";
 import type { Foreseen, ForeseeOptions } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
@@ -14,7 +16,7 @@ import { isLostWithKey } from "../../store/superseded.ts";
 import { unseenLosses } from "../../store/unseen.ts";
 import type { HoldScope, Selection } from "../../store/view.ts";
 import { selectionIn } from "../messages/filters.ts";
-import { hasScope, plannedResume, type ResumeResult } from "./holds.ts";
+import { plannedResume, type ResumeResult } from "./holds.ts";
 import { clockAheadS } from "../database/database_clock.ts";
 import {
   apply,
@@ -171,12 +173,13 @@ async function previewScope(
   options: ApplyOptions,
 ): Promise<Effect> {
   const { verb, scope } = operation;
-  const resumed = verb === "resume" ? await plannedResume(store, operation) : null;
+  const asked = { ...operation, actor: options.actor };
+  const resumed = verb === "resume" ? await plannedResume(store, scope, asked) : null;
   if (resumed?.holds === 0 && resumed.circuit === null)
     return { operation, changes: false, counts: new Map() };
 
   const only = (field: keyof HoldScope): readonly string[] =>
-    scope === "all" || scope[field] === null ? [] : [scope[field]];
+    scope[field] === null ? [] : [scope[field]];
   const selection: Selection = {
     status: ["pending"],
     to: only("deliverTo"),
@@ -188,19 +191,23 @@ async function previewScope(
   const effect = { operation, changes: true, counts: changed };
   if (resumed === null) return effect;
 
-  const both = await plannedResume(store, { ...operation, only: undefined });
-  const shown = await holdsIn(store, scope);
+  const both = await plannedResume(store, scope, { ...asked, only: undefined });
+  const shown = await holdsToEnd(store, scope, asked);
   return {
     ...effect,
     resumed,
     leavesOther: both.holds !== resumed.holds || both.circuit !== resumed.circuit,
-    isCurrent: async (later) => (await holdsIn(later, scope)).isSubsetOf(shown),
+    isCurrent: async (later) => (await holdsToEnd(later, scope, asked)).isSubsetOf(shown),
   };
 }
 
 /** Identifies each hold by all its fields, because a new hold may reuse the ID of an ended one. */
-async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<string>> {
-  const holds = (await store.holds()).filter((hold) => scope === "all" || hasScope(hold, scope));
+async function holdsToEnd(
+  store: Store,
+  scope: HoldScope,
+  options: ResumeOptions,
+): Promise<Set<string>> {
+  const holds = endedByResume(await store.holds(), scope, options);
   return new Set(holds.map((hold) => JSON.stringify(hold)));
 }
 

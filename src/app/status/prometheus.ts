@@ -92,6 +92,12 @@ const METRICS: readonly Metric[] = [
     samples: deadLetters,
   },
   {
+    name: "outbox_failing_series",
+    type: "gauge",
+    help: "Number of schedules and jobs whose messages replace each other and keep failing.",
+    samples: ({ failingSeries }) => [["", {}, failingSeries]],
+  },
+  {
     name: "outbox_circuit_open",
     type: "gauge",
     help:

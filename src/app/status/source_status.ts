@@ -22,6 +22,7 @@ import { type MessageTotals, withClaimed } from "../../diagnostics/overview.ts";
 import type { ScheduleState } from "../../diagnostics/schedules.ts";
 import { type DatabaseFacts, sourceProblems } from "../../diagnostics/status.ts";
 import { sumOf as countIn } from "../../diagnostics/shares.ts";
+import { MOST_APART } from "../../diagnostics/summary.ts";
 import { isOverdue } from "../../diagnostics/waiting_cause.ts";
 import { watchesAgents } from "../../settings/settings.ts";
 import { companionError } from "../../store/sqlite/errors.ts";
@@ -224,6 +225,7 @@ export async function readDatabase(
     schedules: await scheduleStates(context, settings, source, store, runner.evidence?.sleptS),
     foreign: await foreignSchedules(context, store),
     unfired: await unfiredSchedules(store, runner),
+    failingSeries: await store.failingSeries(MOST_APART),
     health: await store.health(),
   };
 

@@ -40,7 +40,7 @@ export default defineCommand<Arguments>({
       "Messages that match all the given flags are put on hold, including those enqueued later. They use no attempts but can still expire. Deliveries in progress are not interrupted.",
       "A hold lasts until `outbox resume`, or until the end that --for or --until sets. Without flags, lists the current holds.",
       "Covers all sources, unless --source or --db selects one. If one of several sources is unavailable or does not exist yet, it is reported and skipped, with exit code 1.",
-      "A second hold with the same scope updates the end and the note of the first. If the first lasts longer, it stays as it is, unless you add --force.",
+      "A second hold with the same scope updates the end and the note of the first. If the first lasts longer, it stays as it is, unless you add --force. An application's hold is never changed.",
     ],
     excludes: [...ALL_OR_SCOPE, ["for", "until"]],
     examples: [
@@ -89,25 +89,27 @@ async function run(args: Args, io: Io): Promise<number> {
   const known: KnownNames = { deliver_to: [], kind: [] };
   let hasChanged = false;
 
-  const { sources, isComplete } = await inEachSource(context, async (store, place) => {
-    const { source, isOther: sparesApplication } = place;
-    await requireFuture(store, until, `--until ${args.text("until")}`);
-    const hold = await apply(store, { ...operation, sparesApplication }, context);
-    const where = place.hasOthers ? ` (source ${source.name})` : "";
-    if (args.on("json")) io.out(jsonLine(withSourceName(hold, source)));
-    else io.out(`${heldText(scope, hold, context)}${where}\n`);
+  const { sources, isComplete } = await inEachSource(
+    context,
+    async (store, { source, hasOthers }) => {
+      await requireFuture(store, until, `--until ${args.text("until")}`);
+      const hold = await apply(store, operation, context);
+      const where = hasOthers ? ` (source ${source.name})` : "";
+      if (args.on("json")) io.out(jsonLine(withSourceName(hold, source)));
+      else io.out(`${heldText(scope, hold, context)}${where}\n`);
 
-    if (hold.kept === true) {
-      const command = scopeCommand("hold", scope, alone(source.naming), { ...more, force: "" });
-      const fixes = dryRun ? [] : [{ label: "Shorten it", command }];
-      printNotes([{ why: keptHoldText(hold, context.zone), fixes }], io);
-    }
+      if (hold.kept === true) {
+        const command = scopeCommand("hold", scope, alone(source.naming), { ...more, force: "" });
+        const fixes = dryRun ? [] : [{ label: "Shorten it", command }];
+        printNotes([{ why: keptHoldText(hold, context.zone), fixes }], io);
+      }
 
-    hasChanged ||= hold.kept !== true;
-    if (scope.deliverTo !== null) known.deliver_to.push(...(await store.names("deliver_to")));
-    if (scope.deliverTo !== null || scope.kind !== null)
-      known.kind.push(...(await store.names("kind")));
-  });
+      hasChanged ||= hold.kept !== true;
+      if (scope.deliverTo !== null) known.deliver_to.push(...(await store.names("deliver_to")));
+      if (scope.deliverTo !== null || scope.kind !== null)
+        known.kind.push(...(await store.names("kind")));
+    },
+  );
 
   const [main] = sources;
   const naming = sources.length > 1 ? main.naming : alone(main.naming);

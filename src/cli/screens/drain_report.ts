@@ -93,12 +93,12 @@ export class DrainReport {
       source,
       flags: "",
     };
-    const [reason, summary, error] =
+    const [reason, error] =
       event.kind === "settled"
-        ? [event.move.reason, event.move.summary, event.move.lastError]
-        : [dispatch.reason_code, dispatch.reason_summary, dispatch.last_error];
+        ? [event.move.reason, event.move.lastError]
+        : [dispatch.reason_code, dispatch.last_error];
 
-    const why = deadLetterReason(shortReason(reason), summary);
+    const why = deadLetterReason(shortReason(reason));
     this.io.err(`Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${why}`);
     if (error !== null) this.io.err(errorOrNoteLine(error, this.io.terminal()));
     this.io.err(`    Show details:  ${commandFor("show", dispatch.seq, naming)}`);

@@ -20,8 +20,6 @@ export interface Coverage {
 
 export interface Place {
   readonly source: Source;
-  /** Whether it is not the main source, and no flag has selected it. */
-  readonly isOther: boolean;
   /** Whether the settings have other sources, even if `--source` has selected this one. */
   readonly hasOthers: boolean;
 }
@@ -47,17 +45,16 @@ export async function inEachSource(
   const unreached: string[] = [];
   try {
     for (const { source, opening } of openings) {
-      const isOther = source !== sources[0];
       try {
         const opened = await opening;
         if ("error" in opened) throw opened.error;
-        await work(opened.store, { source, isOther, hasOthers }).catch(async (error: unknown) => {
+        await work(opened.store, { source, hasOthers }).catch(async (error: unknown) => {
           throw await errorOf(error, source.path);
         });
       } catch (error) {
         if (!(error instanceof OutboxError) || sources.length === 1) throw error;
         const isBadInput = error.kind === "usage" || error.kind === "data";
-        if (isBadInput && !isOther) throw error;
+        if (isBadInput && source === sources[0]) throw error;
         if (onlyReads && error.kind === "no") continue;
         unreached.push(source.name);
         context.warn(unreachedText(source, error));

@@ -10,6 +10,7 @@ import { errorLine } from "../../core/error_line.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { UNKNOWN_RETENTION } from "../../core/retention.ts";
+import { failingText } from "../../core/series_reports.ts";
 import type { Event } from "../../runner/events.ts";
 import { PAUSED_BY_FAULT } from "../../runner/plan.ts";
 import { namingByPath, type Source } from "../../app/database/databases.ts";
@@ -69,6 +70,8 @@ export function lineFor(event: Event, sources: Sources): LogLine {
     case "circuit open":
     case "circuit closed":
       return circuitLine(event, sources);
+    case "series failing":
+      return seriesLine(event, sources);
     case "fallback":
       return fallbackLine(event, sources);
     case "scheduled":
@@ -193,6 +196,12 @@ function databaseLine(
     text: `${subject}deleted ${count(deadLetters, "dead letter")} older than retention.dead_letter`,
     fields: { source, count: deadLetters },
   };
+}
+
+function seriesLine({ source, series }: EventOf<"series failing">, sources: Sources): LogLine {
+  const { kind, last_error: error } = series.message;
+  const text = `${failingText(series)}: ${errorLine(error ?? "unknown")}`;
+  return { level: "error", text: sourcePrefix(source, sources) + text, fields: { source, kind } };
 }
 
 function taskLine(event: EventOf<"task failed" | "task recovered">, sources: Sources): LogLine {

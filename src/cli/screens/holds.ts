@@ -1,9 +1,9 @@
 /** Converts between flags and the scope of a hold, and names the source of a hold. */
-import { isEverything } from "../../app/operator/holds.ts";
 import { parseScope } from "../../app/operator/operation_input.ts";
 import type { Source } from "../../app/database/databases.ts";
 import { commandIn, type Naming } from "../../core/ref.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
+import { isEverything } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
 

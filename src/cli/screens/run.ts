@@ -106,7 +106,7 @@ function reportOf(event: Event, now: number): Reported | null {
   const again = `retrying in ${ahead(move.nextAttemptAt, { now: event.at ?? now })}`;
   if (move.to === "dead_letter")
     return {
-      what: `dead-lettered: ${deadLetterReason(shortReason(move.reason), move.summary)}`,
+      what: `dead-lettered: ${deadLetterReason(shortReason(move.reason))}`,
       tone: "lost",
       said: move.lastError,
     };

@@ -73,6 +73,8 @@ export async function transact(
     if (result === "locked") noteLocked(source, settlement);
     else noteWritten(source, plan, settlement, { result, move, circuit, at: answer.settledAt });
   }
+  for (const series of answer.failingSeries ?? [])
+    deps.onEvent({ kind: "series failing", source: source.name, series });
   if (answer.renewed.includes(false)) prefetched.releaseLost();
   return { ...answer, asked };
 }

@@ -169,8 +169,11 @@ export class SharedConnection {
 function split(result: SettledAndClaimed, writes: readonly Write[]): SettledAndClaimed[] {
   const settled = [...result.settled];
   const renewed = [...result.renewed];
+  const failingSeries = [...(result.failingSeries ?? [])];
   return writes.map(({ settle, renew }) => ({
     ...result,
+    // Each series is reported once, by the first call.
+    failingSeries: failingSeries.splice(0),
     settled: settled.splice(0, settle.length),
     renewed: renewed.splice(0, renew.length),
   }));

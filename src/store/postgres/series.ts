@@ -1,7 +1,11 @@
-/** Notes attempts in their series, by the rule of ../series.ts. */
-import { type DecidedAttempt, seriesOf } from "../../core/series.ts";
-import { noteInSeries } from "../series.ts";
+/** Notes attempts in their series, and raises their alerts, by the rule of ../series.ts. */
+import type { Entropy } from "../../core/clock.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import { type DecidedAttempt, type FailingSeries, seriesOf } from "../../core/series.ts";
+import type { SettleAndClaimOptions } from "../delivery.ts";
+import { alertOfSeries, noteInSeries } from "../series.ts";
 import { runAsync } from "../sql.ts";
+import { enqueueAlert, prepareRequest } from "./enqueue.ts";
 import type { Queries } from "./queries.ts";
 import { sqlOf } from "./sql.ts";
 
@@ -9,16 +13,27 @@ import { sqlOf } from "./sql.ts";
 const MAY_WRITE = `SELECT bool_and(has_table_privilege('outbox.dispatch_failing_series'::regclass, privilege))
   FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) privilege`;
 
-/** Returns the attempts with their final moves, which count from `now = 0`. */
-export async function withSeries<Attempt extends DecidedAttempt>(
+/** Returns the series that the runner is to report. */
+export async function noteSeries(
   db: Queries,
-  attempts: readonly Attempt[],
-): Promise<readonly Attempt[]> {
+  attempts: readonly DecidedAttempt[],
+  { alerts, dueBy }: SettleAndClaimOptions,
+  entropy: Entropy,
+): Promise<readonly FailingSeries[]> {
   const hasSeries = attempts.some(({ claim }) => seriesOf(claim) !== null);
-  if (!hasSeries || !(await db.value<boolean>(MAY_WRITE))) return attempts;
+  if (!hasSeries || !(await db.value<boolean>(MAY_WRITE))) return [];
 
-  const noted = [];
-  for (const each of attempts)
-    noted.push({ ...each, move: await runAsync(noteInSeries(sqlOf(db), each, 0)) });
-  return noted;
+  const enqueue = (alert: CheckedRequest): Promise<void> =>
+    enqueueAlert(db, prepareRequest(alert, entropy), dueBy);
+  const news = [];
+  for (const attempt of attempts) {
+    const series = await runAsync(noteInSeries(sqlOf(db), attempt));
+    if (series === null) continue;
+
+    if (series.isNews) news.push(series);
+    // A refused alert must not block the outcomes. The next failure tries it again.
+    if (alerts != null)
+      await runAsync(alertOfSeries(sqlOf(db), series, alerts, enqueue)).catch(() => null);
+  }
+  return news;
 }

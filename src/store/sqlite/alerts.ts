@@ -1,5 +1,5 @@
 /**
- * Enqueues alerts, which report dead letters and expiries. They are part of the
+ * Enqueues alerts, which report dead letters, expiries and failing series. They are part of the
  * transaction that records those.
  */
 import {
@@ -11,16 +11,21 @@ import {
   isAlerted,
   isMissed,
 } from "../../core/alert.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import type { FailingSeries } from "../../core/series.ts";
 import { FALLBACK_OF } from "../../core/stored_text.ts";
 import { isForHandlerSql } from "../handler_kinds.ts";
 import { MISSED } from "../blockers.ts";
-import type { SettledAndClaimed, Settlement } from "../delivery.ts";
+import type { SettleAndClaimOptions, SettledAndClaimed, Settlement } from "../delivery.ts";
 import { isCopySql } from "../is_copy.ts";
+import { alertOfSeries } from "../series.ts";
+import { runSync } from "../sql.ts";
 import { supersededSql } from "../superseded.ts";
 import { keyOf } from "./circuits.ts";
 import { SQLITE } from "./dialect.ts";
 import { enqueue } from "./enqueue.ts";
 import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
+import { sqlOf } from "./sql.ts";
 import { findsAny, type Handle } from "./sqlite.ts";
 
 /**
@@ -101,8 +106,7 @@ export function deadLettersOf(
 }
 
 /**
- * Enqueues alerts for the ended messages that need one. An error undoes only the
- * alerts, and the rest of the transaction goes on.
+ * Enqueues alerts for the ended messages that need one.
  * @param dueBy when the alert must be due at the latest, so that a run that drains sends it too
  */
 export function enqueueAlerts(
@@ -118,14 +122,37 @@ export function enqueueAlerts(
   );
   if (reported.length === 0) return;
 
-  db.run("SAVEPOINT dispatch_alert");
-  try {
+  inSavepoint(db, () => {
     for (const each of reported) {
       const now = clock.now();
       const { first, more } = alertsOf(each, now, options);
       const { outcome } = enqueue(db, first, now, entropy, dueBy ?? now);
       if (outcome === "duplicate") enqueue(db, more, now, entropy);
     }
+  });
+}
+
+export function enqueueSeriesAlerts(
+  db: Handle,
+  failing: readonly FailingSeries[],
+  { alerts, dueBy }: SettleAndClaimOptions,
+  { clock, entropy }: SettleAndClaimDeps,
+): void {
+  if (alerts == null || failing.length === 0) return;
+
+  const now = clock.now();
+  const enqueueAlert = (alert: CheckedRequest): unknown =>
+    enqueue(db, alert, now, entropy, dueBy ?? now);
+  inSavepoint(db, () => {
+    for (const each of failing) runSync(alertOfSeries(sqlOf(db, now), each, alerts, enqueueAlert));
+  });
+}
+
+/** An error undoes only the alerts, and the rest of the transaction goes on. */
+function inSavepoint(db: Handle, enqueueAll: () => void): void {
+  db.run("SAVEPOINT dispatch_alert");
+  try {
+    enqueueAll();
   } catch (error) {
     // After some errors SQLite has rolled back the whole transaction, and the caller must repeat
     // it.

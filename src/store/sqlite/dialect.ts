@@ -27,6 +27,7 @@ export const SQLITE: Dialect = {
   textsIn: (name) => `SELECT value FROM json_each($${name})`,
   anyOf: (expression, values, bind) =>
     `${expression} IN (SELECT value FROM json_each(${bind(JSON.stringify(values))}))`,
+  mayRead: () => "TRUE",
   caseless: (text) => text,
   keyOf: (text) => text,
   to: "deliver_to",

@@ -1,11 +1,13 @@
 /** The holds and open circuit breakers that concern a list, each with the fix that ends it. */
-import { currentHolds, hasScope } from "../../app/operator/holds.ts";
+import { currentHolds } from "../../app/operator/holds.ts";
 import type { Inspector } from "../../app/status/surroundings.ts";
+import { holdOwnerOf } from "../../core/hold_owner.ts";
 import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
 import { byFilter } from "../../diagnostics/fixes.ts";
 import type { Explainable } from "../../diagnostics/explain_context.ts";
 import { problem } from "../../diagnostics/problems.ts";
+import { hasScope } from "../../store/holds.ts";
 import type { Hold, Selection } from "../../store/view.ts";
 import type { Messages } from "../shapes.ts";
 import { resumeFix, scopeOf, shownFix, shownProblem } from "./problems.ts";
@@ -55,7 +57,9 @@ export async function blockersOf(
       why: prefix + why,
       remedies: mayChange ? remedies : remedies.map((fix) => ({ ...fix, verb: null, terms: {} })),
     })),
-    isHeld: holds.some((hold) => hasScopeOf(hold, selection)),
+    isHeld: holds.some(
+      (hold) => holdOwnerOf(hold.actor) === "operator" && hasScopeOf(hold, selection),
+    ),
   };
 }
 

@@ -37,7 +37,6 @@ import type {
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { resumeFix, scopeOf, shownFix } from "./problems.ts";
-import { TwinHolds } from "./twin_holds.ts";
 
 /** @throws OutboxError `no` if there is no such message; another kind if a source cannot be read */
 export async function messageView(reader: Reader, query: URLSearchParams): Promise<ShownMessage> {
@@ -60,10 +59,7 @@ export async function messageView(reader: Reader, query: URLSearchParams): Promi
 
   const place = currentCopy(text, answers.flat());
   if (place instanceof OutboxError) throw place;
-  if (place !== undefined) {
-    const remedies = await new TwinHolds(reader, sources).inFixes(place.message.remedies);
-    return { ...reader.frame(sources, [place.source]), ...place.message, remedies };
-  }
+  if (place !== undefined) return { ...reader.frame(sources, [place.source]), ...place.message };
 
   const away = unopened.find(({ error }) => error.kind !== "no");
   throw away?.error ?? new OutboxError("no", `message ${shortened(text)} not found`, "");

@@ -31,7 +31,6 @@ import type { Reader, ViewedSource } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
 import { type Candidates, matchingErrors, suggestionsOf } from "./suggestions.ts";
-import { TwinHolds } from "./twin_holds.ts";
 
 /** How long one request scans for content. `NEWER_MS` of that may go to counting newer messages. */
 const SEARCH_MS = 50;
@@ -88,9 +87,7 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     kinds: nameChoices(parts.flatMap(({ kinds }) => kinds)),
     destinations: nameChoices(parts.flatMap(({ destinations }) => destinations)),
     reasons: reasonChoices(filter),
-    blockers: await new TwinHolds(reader, shown).inProblems(
-      parts.flatMap(({ blockers }) => blockers),
-    ),
+    blockers: parts.flatMap(({ blockers }) => blockers),
     isHeld: parts.length > 0 && parts.every(({ isHeld }) => isHeld),
     suggestions: suggestFor === undefined ? [] : suggestionsOf(suggestFor, parts),
     troubles: await whyIncomplete(sources, unopened, inspector),

@@ -26,7 +26,6 @@ import { exactLooks, linkedTotals } from "./links.ts";
 import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
 import type { Reader } from "./reader.ts";
 import { shownFix, problemsOf } from "./problems.ts";
-import { TwinHolds } from "./twin_holds.ts";
 
 /** What the page shows of a source, which is more than `status` has room for. */
 interface Detailed extends Timed {
@@ -82,9 +81,8 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
   const frame = reader.frame(facts.sources.map(({ source }) => source));
   const [headline, rest] = headlineOf(facts);
-  const sources = facts.sources.map(({ source }) => source);
   const storedSchedules = read.reduce((sum, each) => sum + (each.storedSchedules ?? 0), 0);
-  return new TwinHolds(reader, sources).inOverview({
+  return {
     ...frame,
     state: stateOf(facts),
     headline,
@@ -113,7 +111,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
     ),
     ...(storedSchedules > 0 && { storedSchedules }),
     jobs: jobsOf(facts, frame.now),
-  });
+  };
 }
 
 function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJob[] {

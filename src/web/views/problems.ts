@@ -128,17 +128,21 @@ export function shownFix(
     params,
     purpose,
     ids,
+    owner,
   }: Omit<Fix, "verb"> & Pick<Shape.ShownFix, "verb">,
   scope: Shape.QueryParams = {},
 ): Shape.ShownFix {
   const shown = copyable(command);
   const offered = purpose === "seen" ? "seen" : ids ? "retry" : verb;
+  // A button can end an application's hold alone, whereas `--force` ends an operator's too.
+  const { force: _, ...unforced } = params;
+  const terms = owner === undefined ? params : { ...unforced, owner };
   return {
-    label: escapeControls(label),
+    label: escapeControls(owner === undefined ? label : "Resume"),
     command: shown,
     isCopyable: shown === command,
     verb: offered,
-    terms: offered === null ? {} : ids ? params : within(scope, params),
+    terms: offered === null ? {} : ids ? terms : within(scope, terms),
     ...(ids && { ids }),
     ...(purpose === "pause" && { only: "circuit" }),
     namedLabel: escapeControls(namedLabel),

@@ -1,6 +1,6 @@
 /** A job keeps failing, and so does the route of its reports, which replace each other. */
 import { expect, setDefaultTimeout } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../../fixtures/postgres/database.ts";
 import { ID } from "../../support/home.ts";
@@ -13,31 +13,31 @@ setDefaultTimeout(60_000);
 const MINUTE = 60;
 const SERIES = "outbox.dispatch_failing_series";
 
-test("its reminders end in a dead letter, which status reports", async () => {
+test("status reports its reminders, and the newest arrives before the recovery", async () => {
   await using job = await monitored("SQLite", { remindS: 10 * MINUTE });
   const { home } = job;
   writeFileSync(home.file("broken"), "");
-  const deadLetters = () => home.listField("reason_summary", "--status dead_letter");
+  const status = () => home.runLine("status", { code: "any" });
 
   await job.fails();
   await job.received();
   let minutes = 0;
-  for (; minutes < 120 && (await deadLetters()).length === 0; minutes += 10) {
+  for (; minutes < 120 && !(await status()).includes("Reports of"); minutes += 10) {
     await job.fails(10 * MINUTE);
     await job.received();
   }
   // By default, one message is retried for 91 minutes.
   expect(minutes).toBe(100);
-  expect(await deadLetters()).toEqual([expect.stringContaining("its series has been failing for")]);
-  expect(await home.runUnchecked(["status"])).toMatchObject({
-    code: 1,
-    stdout: expect.stringContaining("dead letter"),
-  });
+  expect(await home.runLine("status", { code: 1 })).toContain(
+    "Reports of job job have been failing for",
+  );
+  expect(await home.runLine("status --prometheus -")).toMatch(/^outbox_failing_series\S* 1$/m);
 
-  // The dead letter has used few of its own attempts, so "all attempts failed" would mislead.
-  const [seq] = await home.listField("seq", "--status dead_letter");
-  const { stdout } = await home.runUnchecked(["show", String(seq)]);
-  expect(stdout).toMatch(/dead-lettered .*: it and older messages kept failing\n/);
+  rmSync(home.file("broken"));
+  await job.succeeds(10 * MINUTE);
+  expect(await job.received()).toBe("is still failing,recovered");
+  expect(await home.listField("seq", "--status dead_letter")).toEqual([]);
+  expect(await home.runLine("status --prometheus -")).toMatch(/^outbox_failing_series\S* 0$/m);
 });
 
 rareTest.each([
@@ -58,4 +58,6 @@ rareTest.each([
   await home.runLine(`run --once --db ${asUser(role, schema.address)}`);
   expect(await home.listField("reason_code")).toEqual(["dispatch.pending.retry_backoff"]);
   expect(await schema.db.value(`SELECT count(*)::int FROM ${SERIES}`)).toBe(kept);
+  const metrics = await home.runLine(`status --prometheus - --db ${asUser(role, schema.address)}`);
+  expect(metrics).toMatch(/^outbox_failing_series\S* 0$/m);
 });

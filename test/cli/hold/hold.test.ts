@@ -146,30 +146,28 @@ rareTest(
   },
 );
 
-rareTest(
-  "resume ends exactly the named hold, or all holds, and exits 1 if there was none",
-  async () => {
-    using place = new TestHome();
-    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-    await place.runInProcess(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
-    await place.runInProcess(["hold", "--all"], { stdout: /./ });
-    await place.runInProcess(["resume", "--to", "a"], {
+rareTest("resume ends exactly the named hold, and exits 1 if there was none", async () => {
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.runInProcess(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
+  await place.runInProcess(["hold", "--all"], { stdout: /./ });
+  await place.runInProcess(["resume", "--to", "a"], {
+    code: 1,
+    stdout: "0 holds ended\n",
+    stderr: /nothing to resume.* to a;.*outbox hold/,
+  });
+  const stderr = /^outbox: all messages stay under the hold .*: outbox resume --all\n$/;
+  expect(await place.json(["resume", "--kind", "k", "--to", "a"], { stderr })).toEqual([
+    { changed: 1, refused: 0, left_holds: [expect.objectContaining({ deliver_to: null })] },
+  ]);
+  expect(await place.jsonInProcess(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
+  expect(
+    await place.jsonInProcess(["resume", "--all"], {
       code: 1,
-      stdout: "0 holds ended\n",
-      stderr: /nothing to resume.* to a;.*outbox hold/,
-    });
-    expect(await place.json(["resume", "--kind", "k", "--to", "a"])).toEqual([
-      { changed: 1, refused: 0 },
-    ]);
-    expect(await place.jsonInProcess(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
-    expect(
-      await place.jsonInProcess(["resume", "--all"], {
-        code: 1,
-        stderr: /no holds/,
-      }),
-    ).toEqual([{ changed: 0, refused: 0 }]);
-  },
-);
+      stderr: /no holds/,
+    }),
+  ).toEqual([{ changed: 0, refused: 0 }]);
+});
 
 describe("a destination with an open circuit breaker", () => {
   const dispatch = (command: string, cooldown: string) => ({

@@ -1,4 +1,4 @@
-/** `hold` and `resume` cover every source, except for the holds of another source's application. */
+/** `hold` and `resume` cover every source. */
 import { rmSync } from "node:fs";
 import { describe, expect, test } from "bun:test";
 import { twoSources } from "../../fixtures/two_sources.ts";
@@ -25,20 +25,25 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     expect(await home.drain()).toMatchObject({ attempted: 2 });
   });
 
-  test("resume leaves and names the library's hold in another source", async () => {
+  test("a nightly hold --all and resume --all leave and name the other holds", async () => {
     await using place = await twoSources(engine);
     const { home } = place;
-    await place.holdByLibrary("default");
-    await place.holdByLibrary("shop", { actor: "billing", note: "unpaid" });
+    await home.runLine("hold --kind note --source shop --note incident");
+    await place.holdByLibrary("default", { actor: "billing", note: "unpaid" });
+    await home.runLine("hold --all");
     await home.runInProcess(["resume", "--all"], {
-      stdout: "1 hold ended (source default)\n",
-      stderr:
-        /^outbox: in source shop.*billing \(unpaid\).*: outbox resume --to me --source shop\n$/,
+      stdout: "1 hold ended (source default)\n1 hold ended (source shop)\n",
+      stderr: new RegExp(
+        "^outbox: in source default.*billing \\(unpaid\\).*: outbox resume --to me --force --source default\\n" +
+          "outbox: in source shop.*\\(incident\\).*: outbox resume --kind note --source shop\\n$",
+      ),
     });
-    expect(await place.holdsIn("shop")).toHaveLength(1);
-    await home.runInProcess(["resume", "--to", "me", "--source", "shop"], {
-      stdout: "1 hold ended\n",
+    expect(await home.drain()).toMatchObject({ attempted: 0 });
+
+    await home.runInProcess(["resume", "--all", "--force"], {
+      stdout: "1 hold ended (source default)\n1 hold ended (source shop)\n",
     });
+    expect(await home.drain()).toMatchObject({ attempted: 2 });
   });
 
   test.each([
@@ -69,12 +74,19 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     expect(await home.drain()).toMatchObject({ attempted: 1 });
   });
 
-  test("with --source, a hold takes the place of both", async () => {
+  test("--source changes nothing about the library's hold, but resume --force ends it", async () => {
     await using place = await twoSources(engine);
+    const { home } = place;
     await place.holdByLibrary("shop");
-    await place.home.runLine("hold --to me");
-    await place.home.runLine("hold --to me --source shop --for 1h --force");
-    expect(await place.holdsIn("shop")).toMatchObject([{ ends_at: expect.any(Number) }]);
+    await home.runLine("hold --to me --source shop --for 1h --force");
+    expect(await place.holdsIn("shop")).toMatchObject([
+      { actor: "library", ends_at: null },
+      { ends_at: expect.any(Number) },
+    ]);
+
+    await home.runLine("resume --to me --source shop");
+    expect(await home.runLine("resume --to me --source shop", { code: 1 })).toContain("--force");
+    expect(await home.runLine("resume --to me --source shop --force")).toBe("1 hold ended");
   });
 
   test("--json names each source, and --dry-run changes none", async () => {
@@ -133,7 +145,6 @@ test("--source, --db and OUTBOX_DB keep a hold and its end to one source", async
   await place.addTeam("damaged");
   await home.runLine("hold --to me --source default");
   expect(await home.runLine("hold --to me", { env: { OUTBOX_DB: shop } })).not.toContain("source");
-  await place.holdByLibrary("shop");
   expect(await home.runLine(`resume --to me --db ${shop}`)).toBe("1 hold ended");
   expect(await place.holdsIn("default")).toHaveLength(1);
 });

@@ -3,6 +3,7 @@
  * message must end.
  */
 import type { Database } from "bun:sqlite";
+import type { Store } from "../../../src/store/store.ts";
 import type { Production } from "../production.ts";
 import {
   changeSettings,
@@ -239,7 +240,9 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
       );
     case "resume":
       return operate((store) =>
-        store.resume(action.scope === "all" ? "all" : scopeOf(action.scope), { actor: "anna" }),
+        action.scope === "all"
+          ? resumeAll(store)
+          : store.resume(scopeOf(action.scope), { actor: "anna" }),
       );
     case "unname": {
       const process = one(action.who);
@@ -295,7 +298,7 @@ async function rest(
     process.mishaps.length = 0;
     changeSettings(place, process, { isNamed: true });
   }
-  await once(place, (store) => store.resume("all", { actor: "anna" }));
+  await once(place, resumeAll);
   if (ending === "forever") cast.push(runner(place, "forever"));
   const endsMs = clock.monotonicMs() + REST_S * 1_000;
   // The alert that more messages died waits until the hour is over.
@@ -336,4 +339,9 @@ async function within(
   ]);
   late.abort();
   if (!over) checker.accuse(`${what} does not end`);
+}
+
+function resumeAll(store: Store): Promise<unknown> {
+  const everything = { deliverTo: null, kind: null, orderingKey: null };
+  return store.resume(everything, { actor: "anna", force: true });
 }

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { forEachEngine } from "../../support/engines.ts";
 import { BY, GUARDS, hold, STRICT, times } from "../../fixtures/store/guards.ts";
-import { claiming, FAILED, only, request, settlement } from "../../support/world.ts";
+import { EVERYTHING, claiming, FAILED, only, request, settlement } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
 const ALERTING = { alerts: { to: "anna", maxAttempts: 3, naming: { source: null, flags: "" } } };
@@ -67,7 +67,7 @@ forEachEngine((open) => {
     await hold(world, { kind: "ping" });
     await world.advanceClock(10_000);
     expect(only(await world.claim()).reason_code).toBe("dispatch.dead_letter.ack_timeout");
-    await world.store.resume("all", BY);
+    await world.store.resume(EVERYTHING, { ...BY, force: true });
     expect(await world.claimSeqs()).toEqual([2]);
     expect(await world.breaches()).toEqual([]);
   });

@@ -16,7 +16,7 @@ import {
 } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { rareTest } from "../../support/matrix.ts";
-import { FAILED, only, request, type World } from "../../support/world.ts";
+import { EVERYTHING, FAILED, only, request, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
 const KEYED = { ordering_key: "k" };
@@ -227,7 +227,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     await advance(move(here, there), "set aside");
     expect((await store.cancel(FIRST, BY)).outcome).toBe("moving");
     expect((await store.purge(FIRST, PURGE)).outcome).toBe("moving");
-    expect((await store.resume("all", BY)).holds).toBe(0);
+    expect((await store.resume(EVERYTHING, { ...BY, force: true })).holds).toBe(0);
     await store.retry(FIRST, RETRY);
     expect((await finish(store.changeMany(CANCEL_ALL))).refused.moving).toBe(1);
     expect(await claimed(here)).toEqual([]);

@@ -17,7 +17,7 @@ import {
 } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { rareTest, test } from "../../support/matrix.ts";
-import { FAILED, only, type World } from "../../support/world.ts";
+import { EVERYTHING, FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
 /** Leaves a dead letter, an open circuit and its notice. */
@@ -180,7 +180,10 @@ forEachEngine((open) => {
     expect(await store.resume({ ...SEAT, kind: "other" }, BY)).toEqual({ holds: 0, circuit: null });
     expect(await store.resume(SEAT, BY)).toEqual({ holds: 1, circuit: "seat-1" });
     expect([await claimed(world), [...(await store.notices("circuit")).keys()]]).toEqual([[], []]);
-    expect(await store.resume("all", BY)).toEqual({ holds: 1, circuit: null });
+    expect(await store.resume(EVERYTHING, { ...BY, force: true })).toEqual({
+      holds: 1,
+      circuit: null,
+    });
     expect(await claimed(world)).toEqual([2]);
     const names = { deliver_to: "seat-1", kind: null, ordering_key: null };
     expect((await audit(world)).slice(1)).toEqual([

@@ -1,4 +1,4 @@
-/** Occurrences or reminders that replace each other end in a dead letter if they keep failing. */
+/** Occurrences or reminders that replace each other are reported if they keep failing. */
 import { expect } from "bun:test";
 import type { Dispatch, Outcome } from "../../../src/core/dispatch.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
@@ -15,8 +15,13 @@ const BY_ME = { actor: "me", dryRun: false };
 const JOB = { dedup_key: "exec:0123456789abcdef", on_duplicate: "replace", max_attempts: 4 };
 
 /** Returns a cron whose schedule fails, and whose first occurrence has just failed. */
-async function failingSchedule(world: World, every = "2m", answer: Outcome = FAILED) {
-  const cron = new Cron(world, SETTINGS, { to: "me" });
+async function failingSchedule(
+  world: World,
+  every = "2m",
+  answer: Outcome = FAILED,
+  alerts: object = { to: "me" },
+) {
+  const cron = new Cron(world, SETTINGS, alerts);
   cron.schedule({ sync: { every, kind: "sync", replace: true } }, undefined, SETTINGS);
   cron.answers["sync"] = answer;
   await cron.run();
@@ -24,21 +29,27 @@ async function failingSchedule(world: World, every = "2m", answer: Outcome = FAI
   return cron;
 }
 
-/** Returns after how many minutes there is one more dead letter; null if not within the limit. */
-async function minutesToDeadLetter(world: World, cron: Cron, most = 12): Promise<number | null> {
-  const before = (await deadLetters(world)).length;
+async function failingCount(world: World): Promise<number> {
+  return (await world.store.failingSeries(0)).count;
+}
+
+/** Returns after how many minutes a series has failed for too long; null if not within the limit. */
+async function minutesToReport(world: World, cron: Cron, most = 12): Promise<number | null> {
   for (let minute = 1; minute <= most; minute++) {
     await cron.minutes(1);
-    if ((await deadLetters(world)).length > before) return minute;
+    if ((await failingCount(world)) > 0) return minute;
   }
   return null;
 }
 
 function deadLetters(world: World) {
-  return world.sql<Pick<Dispatch, "seq" | "attempt" | "reason_summary" | "last_error">>(
-    `SELECT seq, attempt, reason_summary, last_error FROM dispatch_outbox
-     WHERE status = 'dead_letter' ORDER BY seq`,
+  return world.sql<Pick<Dispatch, "seq" | "attempt">>(
+    `SELECT seq, attempt FROM dispatch_outbox WHERE status = 'dead_letter' ORDER BY seq`,
   );
+}
+
+function reportsOf(cron: Cron): number {
+  return cron.events.filter(({ kind }) => kind === "series failing").length;
 }
 
 /** Enqueues a job's report, and claims it. */
@@ -52,14 +63,15 @@ async function settle(world: World, claim: Dispatch, outcome: Outcome = FAILED) 
     .move;
 }
 
-/** Has a report fail at once and then every two minutes, and returns how each one has moved. */
-async function failReports(world: World, count: number, body?: object): Promise<string[]> {
-  const moves = [];
+/** Has a report fail at once and then every two minutes, and returns after which one it is reported. */
+async function failReports(world: World, count: number, body?: object): Promise<boolean[]> {
+  const reported = [];
   for (let at = 0; at < count; at++) {
-    moves.push((await settle(world, await claimReport(world, body))).to);
+    expect((await settle(world, await claimReport(world, body))).to).toBe("pending");
+    reported.push((await failingCount(world)) > 0);
     await world.advanceClock(120);
   }
-  return moves;
+  return reported;
 }
 
 async function expireUnfinished(world: World): Promise<void> {
@@ -68,23 +80,63 @@ async function expireUnfinished(world: World): Promise<void> {
 }
 
 forEachEngine((open) => {
-  test("a replacing schedule that keeps failing makes a dead letter and an alert", async () => {
+  test("a replacing schedule that keeps failing is reported, and loses no message", async () => {
     await using world = await open();
     const cron = await failingSchedule(world);
-    expect(await minutesToDeadLetter(world, cron)).toBe(7);
-    expect(await deadLetters(world)).toEqual([
-      {
-        seq: 4,
-        attempt: 2,
-        last_error: "exit 1",
-        reason_summary: "attempt 2 of 4 failed, and its series has been failing for 7m",
-      },
+    expect(await minutesToReport(world, cron)).toBe(7);
+    expect((await world.store.failingSeries(3)).longest).toMatchObject([
+      { failing_s: 420, message: { seq: 4, status: "pending", last_error: "exit 1" } },
     ]);
-    expect(await alertsIn(world)).toMatchObject([{ kind: "sync", error: "exit 1" }]);
+    expect(await alertsIn(world)).toMatchObject([
+      { kind: "sync", reason: "failing_series", error: "exit 1" },
+    ]);
+    expect(cron.sent.at(-1)).toMatchObject({ kind: "dead_letter", outcome: "ok" });
 
-    // The next series begins with the next failure.
-    expect(await minutesToDeadLetter(world, cron)).toBe(8);
+    await cron.minutes(9);
+    expect([await failingCount(world), reportsOf(cron)]).toEqual([1, 1]);
+    expect(await alertsIn(world)).toHaveLength(1);
+
+    cron.answers["sync"] = OK;
+    expect(await cron.minutes(1)).toHaveLength(1);
+    expect(await failingCount(world)).toBe(0);
+    expect(await deadLetters(world)).toEqual([]);
     expect(await world.breaches()).toEqual([]);
+  });
+
+  test("the newest message of a long series keeps all its attempts", async () => {
+    await using world = await open();
+    await failReports(world, 8);
+    for (const waitS of [0, 120, 240]) {
+      await world.advanceClock(waitS);
+      await settle(world, only(await world.claim()));
+    }
+    expect(await deadLetters(world)).toEqual([{ seq: 8, attempt: 4 }]);
+    // Its dead letter is reported instead.
+    expect(await failingCount(world)).toBe(0);
+  });
+
+  rareTest("a series is reported again after a day, even if its alert was purged", async () => {
+    await using world = await open();
+    const slow = { ...SETTINGS, backoff: { base: "3h", max: "6h", jitter: 0 }, max_attempts: 3 };
+    const cron = new Cron(world, slow, { to: "me" });
+    cron.schedule({ sync: { every: "3h", kind: "sync", replace: true } }, undefined, slow);
+    cron.answers["sync"] = FAILED;
+    const alertedAt = [];
+    for (let hour = 0; hour <= 48; hour += 3) {
+      await cron.run();
+      if ((await alertsIn(world)).length > 0) alertedAt.push(hour);
+      await world.sql(`DELETE FROM dispatch_outbox WHERE kind = 'dead_letter'`);
+      await world.advanceClock(3 * 3_600);
+    }
+    expect(alertedAt).toEqual([15, 39]);
+    expect(reportsOf(cron)).toBe(2);
+  });
+
+  rareTest("without dead_letter in alerts.on, a series is reported without an alert", async () => {
+    await using world = await open();
+    const cron = await failingSchedule(world, "2m", FAILED, { to: "me", on: ["expired"] });
+    expect(await minutesToReport(world, cron)).toBe(7);
+    expect(await alertsIn(world)).toEqual([]);
   });
 
   rareTest("a success starts the series afresh", async () => {
@@ -96,7 +148,7 @@ forEachEngine((open) => {
     expect(await world.count("dispatch_failing_series")).toBe(0);
 
     cron.answers["sync"] = FAILED;
-    expect(await minutesToDeadLetter(world, cron)).toBe(9);
+    expect(await minutesToReport(world, cron)).toBe(9);
   });
 
   test("a night in which nothing ran counts as only one wait", async () => {
@@ -104,20 +156,26 @@ forEachEngine((open) => {
     const cron = await failingSchedule(world);
     await world.advanceClock(10 * 3_600);
     await cron.run();
-    expect(await deadLetters(world)).toEqual([]);
-    expect(await minutesToDeadLetter(world, cron)).toBe(3);
+    expect(await failingCount(world)).toBe(0);
+    expect(await minutesToReport(world, cron)).toBe(3);
   });
 
   testMatrix(1, [
-    ["was cancelled", (world) => world.store.cancel({ seq: 4 }, BY_ME)],
-    ["was purged", (world) => world.sql("DELETE FROM dispatch_outbox")],
+    ["was cancelled", (world) => world.store.cancel({ seq: 6 }, BY_ME)],
+    ["was purged", (world) => world.sql("DELETE FROM dispatch_outbox WHERE seq = 6")],
     ["has expired", expireUnfinished],
-  ])("a message begins a new series if the failing one %s", async (_, end) => {
+  ])("a series ends if its waiting message %s", async (_, end) => {
     await using world = await open();
-    await failReports(world, 4);
+    await failReports(world, 5);
+    await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
+    expect(await failingCount(world)).toBe(1);
     await end(world);
+    expect(await failingCount(world)).toBe(0);
+
     await world.advanceClock(7 * 86_400);
-    expect((await failReports(world, 6)).indexOf("dead_letter")).toBe(4);
+    await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
+    expect(await failingCount(world)).toBe(0);
+    expect((await failReports(world, 6)).indexOf(true)).toBe(4);
   });
 
   rareTest("a series goes on through messages that were replaced before any attempt", async () => {
@@ -127,10 +185,10 @@ forEachEngine((open) => {
       await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
       await world.advanceClock(60);
     }
-    expect(await failReports(world, 1)).toEqual(["dead_letter"]);
+    expect(await failReports(world, 1)).toEqual([true]);
   });
 
-  rareTest("an occurrence that nothing replaces keeps all its attempts", async () => {
+  rareTest("an occurrence that nothing replaces is reported only as a dead letter", async () => {
     await using world = await open();
     const cron = new Cron(world, SETTINGS);
     cron.schedule({ s: { every: "1d", kind: "k", replace: true } }, undefined, SETTINGS);
@@ -142,72 +200,68 @@ forEachEngine((open) => {
       await cron.run();
     }
     expect(await deadLetters(world)).toMatchObject([{ attempt: 4 }]);
+    expect(reportsOf(cron)).toBe(0);
   });
 
-  rareTest("a receiver that only ever asks to slow down ends a series too", async () => {
+  rareTest("a receiver that only ever asks to slow down is reported too", async () => {
     await using world = await open();
     const limited = { ...FAILED, throttled: true, retryAfterMs: 20_000 };
     const cron = await failingSchedule(world, "1m", limited);
-    expect(await minutesToDeadLetter(world, cron)).toBe(7);
+    expect(await minutesToReport(world, cron)).toBe(7);
   });
 
   test("a job's reminders are a series, but other replacements are not", async () => {
     await using world = await open();
-    expect((await failReports(world, 6)).indexOf("dead_letter")).toBe(4);
+    expect((await failReports(world, 6)).indexOf(true)).toBe(4);
 
     await world.store.cancelByKey(JOB.dedup_key);
     for (let version = 0; version < 8; version++) {
       await world.enqueue({ ...JOB, dedup_key: "price", body: { event: "failed", down_since: 1 } });
-      expect((await settle(world, only(await world.claim()))).to).toBe("pending");
+      await settle(world, only(await world.claim()));
       await world.advanceClock(120);
     }
+    expect(await failingCount(world)).toBe(0);
   });
 
   rareTest("a recovery is in no series, and the next outage begins a new one", async () => {
     await using world = await open();
-    const moves = [
+    const reported = [
       ...(await failReports(world, 4)),
       ...(await failReports(world, 1, { event: "recovered", down_since: 1 })),
       ...(await failReports(world, 5, { event: "failed", down_since: 2 })),
     ];
-    expect(moves.indexOf("dead_letter")).toBe(9);
+    expect(reported.indexOf(true)).toBe(9);
   });
 
-  test("the last failure is a dead letter although its message was replaced meanwhile", async () => {
+  testMatrix(1, [
+    ["fails", FAILED],
+    ["is rejected", REJECTED],
+  ])("a series is reported if each message is replaced while it %s", async (_, answer) => {
     await using world = await open();
-    const slow = { ...FAILED, report: { ...FAILED.report, durationMs: 240_000 } };
-    const moves = [];
+    const slow = { ...answer, report: { ...answer.report, durationMs: 240_000 } };
+    const counts = [];
     await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
     for (let round = 0; round < 4; round++) {
       const claim = only(await world.claim({ defaultLeaseS: 3_600 }));
       await world.advanceClock(240);
       await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
-      moves.push((await settle(world, claim, slow)).to);
+      const during = await failingCount(world);
+      expect((await settle(world, claim, slow)).reason).toBe("dispatch.expired.replaced");
+      counts.push(`${during} ${await failingCount(world)}`);
     }
-    expect(moves).toEqual(["expired", "expired", "dead_letter", "expired"]);
-    expect(await deadLetters(world)).toMatchObject([{ seq: 3, attempt: 1 }]);
+    expect(counts).toEqual(["0 0", "0 0", "0 1", "1 1"]);
     expect(await world.breaches()).toEqual([]);
   });
 
-  rareTest("so is a rejection, unless the message was cancelled", async () => {
-    await using world = await open();
-    const replaced = await claimReport(world);
-    await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
-    expect((await settle(world, replaced, REJECTED)).reason).toBe("dispatch.dead_letter.rejected");
-
-    const cancelled = only(await world.claim());
-    await world.store.cancelByKey(JOB.dedup_key);
-    expect((await settle(world, cancelled, REJECTED)).reason).toBe("dispatch.expired.cancelled");
-    expect(await deadLetters(world)).toMatchObject([{ seq: 1 }]);
-  });
-
-  rareTest("an attempt that has lost its claim does not end the series", async () => {
+  rareTest("an attempt that has lost its claim does not count", async () => {
     await using world = await open();
     await failReports(world, 4);
     const lost = await claimReport(world);
     await world.advanceClock(3_601);
     const retaken = only(await world.claim({ defaultLeaseS: 3_600 }));
     await settle(world, lost);
-    expect((await settle(world, retaken)).to).toBe("dead_letter");
+    expect(await failingCount(world)).toBe(0);
+    await settle(world, retaken);
+    expect(await failingCount(world)).toBe(1);
   });
 });

@@ -4,6 +4,7 @@ import { rawBody } from "../../../src/core/envelope.ts";
 import { advanceStored } from "../../../src/core/stored_schedule.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { schedulesOf } from "../../fixtures/store/stored_schedules.ts";
+import { alertsIn } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { rareTest, test } from "../../support/matrix.ts";
 import { FAILED, type World } from "../../support/world.ts";
@@ -261,15 +262,20 @@ forEachEngine((open, engine) => {
       expect(await world.count("dispatch_stored_positions")).toBe(0);
     });
 
-    rareTest("are replaced, and end as a dead letter if the series keeps failing", async () => {
+    rareTest("are replaced and reported if they keep failing, without their owner", async () => {
       await using it = await start();
-      const { world, cron } = it;
+      const { world } = it;
+      const cron = new Cron(world, own("default"), { to: "me" });
       cron.answers["k"] = FAILED;
-      await it.store("s", { every: "10m", replace: true });
+      for (const name of ["ann", "bob"])
+        await it.store(name, { every: "10m", replace: true, user_id: name, deliver_to: name });
       for (let n = 0; n < 12; n++) await after(world, 600, cron);
-      const found = await statuses(world);
-      expect(found.slice(0, 2)).toEqual(["replaced", "replaced"]);
-      expect(found).toContain("max_attempts");
+
+      expect(await statuses(world)).not.toContain("max_attempts");
+      expect((await world.store.failingSeries(0)).count).toBe(2);
+      const alerts = await alertsIn(world);
+      expect(alerts).toMatchObject([{ kind: "k", deliver_to: "", error: null }]);
+      expect(JSON.stringify(alerts)).not.toMatch(/ann|bob/);
     });
   });
 

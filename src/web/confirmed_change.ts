@@ -43,6 +43,7 @@ import {
   currentState,
   isWithdrawn,
   type OperatorOutcome,
+  stateAfterRetry,
 } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import { ADVICE, countOf } from "./preview.ts";
@@ -163,6 +164,6 @@ function outdatedState(
   if (wasWaiting) return verb === "retry" && isWithdrawn(state) ? state : null;
 
   // A finished message changes only if somebody else has retried it.
-  if (current.status !== shown.status) return state;
-  return current.updated_at === shown.updated_at ? null : `${state} again`;
+  const isUntouched = current.status === shown.status && current.updated_at === shown.updated_at;
+  return isUntouched ? null : stateAfterRetry(current, shown.status);
 }

@@ -47,6 +47,26 @@ describe.each(sample(1, ENGINES))("%s", (engine) => {
   });
 
   test.each([
+    ["purge", PURGE],
+    ["retry", RETRY],
+  ])("a %s leaves a dead letter that was retried and died again", async (verb, button) => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    await home.enqueue({ max_attempts: 1 }, { max_attempts: 1 });
+    await place.failDue();
+    await using shown = await show(home, DEAD);
+    const { tab } = shown;
+    await tab.ask(button);
+    await home.runLine("retry 1");
+    await place.failDue();
+
+    if (verb === "purge") await tab.page.keyboard.type("2");
+    await tab.page.click("dialog [type=submit]");
+    await tab.shows(/1 of 2 messages was left.*now dead-lettered again/, "dialog");
+    expect(await home.listField("seq", "--status dead_letter")).toEqual([1]);
+  });
+
+  test.each([
     [PENDING, /^Retry now/, "scheduled for later", 1],
     [DEAD, RETRY, "superseded", 2],
   ])("a retry of %s says what it skips", async (query, button, why, skipped) => {

@@ -2,6 +2,7 @@
 import { hasTextFilter } from "../../core/filters.ts";
 import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { erasesOwner, leftUnfinished, selectsWaiting, targeted } from "../../store/batches.ts";
+import { noLosses, rememberIfLost } from "../../store/counted_losses.ts";
 import { endedByResume } from "../../store/holds.ts";
 import type {
   ChangeManyOptions,
@@ -131,7 +132,8 @@ async function previewFilter(
   };
 
   const query = { change, selection, maySample: mayAddBefore };
-  const { changed, seqs, sampled, refused, ...others } = await countMatches(store, query, options);
+  const foreseen = await countMatches(store, query, options);
+  const { changed, seqs, losses, sampled, refused, ...others } = foreseen;
   const at = await store.now();
 
   const isErasure = erasesOwner(change, selection);
@@ -140,20 +142,24 @@ async function previewFilter(
     ? await whenUnlocked(options, () => store.countStoredSchedules(owners))
     : 0;
 
+  // An erasure is meant to leave nothing, so a retry must not take a message out of it.
+  const counted: Counted = { seqs, at, losses: isErasure ? noLosses() : losses };
+
   // A delivered message is never sent again, so `before` still selects the same ones later. Their
   // list can wait until the user has confirmed. It grows only if a backup is put back.
   const listCounted = async (later: Store, laterOptions: ApplyOptions): Promise<Counted | null> => {
     const rest = { change, selection: { ...selection, status: sampled } };
     const all = seqs.concat((await countMatches(later, rest, laterOptions)).seqs);
     const total = changed.values().reduce((sum, each) => sum + each, others.unread);
-    return all.length > total ? null : { seqs: all.toSorted((one, other) => one - other), at };
+    if (all.length > total) return null;
+    return { ...counted, seqs: all.toSorted((one, other) => one - other) };
   };
 
   const running = isErasure ? refused.live : 0;
   return {
     ...others,
     ...(sampled.length > 0 && { listCounted }),
-    operation: { ...change, filter: selection, counted: { seqs, at } },
+    operation: { ...change, filter: selection, counted },
     changes: changed.size > 0 || running > 0 || schedules > 0,
     counts: changed,
     refused: { ...refused, live: refused.live - running },
@@ -251,21 +257,23 @@ async function countMatches(
   // by message.
   const counts = new Map<string, number>();
   const seqs: number[] = [];
+  const losses = noLosses();
   const request: ChangeManyOptions = {
     selection,
     change,
     actor: options.actor,
     dryRun: true,
-    onWouldChange: ({ seq, deliver_to: to }) => {
-      seqs.push(seq);
-      counts.set(to, (counts.get(to) ?? 0) + 1);
+    onWouldChange: (row) => {
+      seqs.push(row.seq);
+      rememberIfLost(losses, row);
+      counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
     },
   };
 
   const batches = await whenUnlocked(options, () => beginChange(store, request, options));
   for (;;) {
     const step = await whenUnlocked(options, () => batches.next());
-    if (step.done) return { ...step, changed: counts, seqs, sampled: [], unread: 0 };
+    if (step.done) return { ...step, changed: counts, seqs, losses, sampled: [], unread: 0 };
     await pause(options);
   }
 }

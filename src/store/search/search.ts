@@ -9,6 +9,7 @@ import type { LostMessages, Lost } from "../../diagnostics/losses.ts";
 import type { Failed } from "../../diagnostics/shares.ts";
 import type { Situation } from "../../diagnostics/explain_context.ts";
 import type { Status } from "../../core/lifecycle.ts";
+import type { CountedLosses } from "../counted_losses.ts";
 import type { ChangeManyOptions, ChangeCounts } from "../operations.ts";
 import type { Listed, PageQuery, Selection } from "../view.ts";
 import type { ManualRun } from "./manual_runs.ts";
@@ -219,6 +220,8 @@ export interface Foreseen extends Omit<ChangeCounts, "changed" | "statuses"> {
   readonly changed: ReadonlyMap<string, number>;
   /** Those messages, oldest first. An erasure of a tenant or user also has the running ones. */
   readonly seqs: readonly number[];
+  /** The dead-lettered and expired ones among them. */
+  readonly losses: CountedLosses;
   /** The statuses whose messages are missing from `seqs`. `changed` has a sample of them. */
   readonly sampled: readonly Status[];
   /** How many more would change, whose destinations were not read. */

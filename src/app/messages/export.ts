@@ -22,9 +22,10 @@ import {
 
 /**
  * A withdrawn message was cancelled or replaced. A superseded one was lost, and is outdated. An
- * overdue one is past its expiry, and pending only because no runner has ended it yet.
+ * overdue one is past its expiry, and pending only because no runner has ended it yet. An armed
+ * one is the overdue alert of a job.
  */
-type SkipReason = "withdrawn" | "superseded" | "overdue";
+type SkipReason = "withdrawn" | "superseded" | "overdue" | "armed";
 
 export interface Exported extends Listing {
   /** The fields of the line, besides the body. */
@@ -143,8 +144,11 @@ function skipReasonOf(
 
   const reason = shortReason(row.reason_code);
   if (isWithdrawn(reason) && !asked.has(reason)) return "withdrawn";
-  // Its copy would be due at once, and say that a healthy job is overdue.
-  if (alertStateOf(row, now) === "disarmed") return "superseded";
+
+  // No run of the job would replace a copy of its alert, which would call a healthy job overdue.
+  const alertState = alertStateOf(row, now);
+  if (alertState !== null) return alertState === "armed" ? "armed" : "superseded";
+
   if (isWithdrawn(reason)) return null;
   return superseded.has(row.seq) ? "superseded" : null;
 }

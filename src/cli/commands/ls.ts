@@ -53,7 +53,7 @@ export default defineCommand<Arguments>({
       "Messages must match every filter. Repeat a filter to match any of its values. --failing, --scheduled and --due-before imply --status pending.",
       "A day without a time means its start, so `--due-before tomorrow` ends at midnight tonight. Recurring messages are listed once they are enqueued; outbox schedules shows their next times.",
       "--search and --error are literal and ignore case. --search covers the body, correlation ID, tenant ID, dedup key and ordering key, and --error covers the last error.",
-      "--export prints the messages as the lines that enqueue --batch reads, oldest first. It prints all that match; with --limit, it prints those that ls would list. It skips cancelled and replaced messages, unless --status, --reason or an ID selects them, pending ones that are past their expiry unless --status expired or an ID does, and superseded ones unless an ID does. The copies get new IDs and ack tokens. They keep the body, keys and origin, and a scheduled time or expiry that is still ahead.",
+      "--export prints the messages as the lines that enqueue --batch reads, oldest first. It prints all that match; with --limit, it prints those that ls would list. Without IDs, it skips armed overdue alerts and superseded messages. It also skips cancelled and replaced messages, and pending ones past their expiry, unless --status or --reason asks for them. The copies get new IDs and ack tokens. They keep the body, keys and origin, and a scheduled time or expiry that is still ahead.",
       "enqueue skips a copy if its database already has the dedup key. To send it anyway, add --dedup-window 1ms to enqueue.",
     ],
     excludes: [

@@ -19,6 +19,7 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     withdrawn: 0,
     superseded: 0,
     overdue: 0,
+    armed: 0,
   };
   const isShown = io.terminal().stdout;
 
@@ -58,6 +59,8 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
       io,
       `skipped ${count(total.superseded, "superseded message")}; to export one, give its ID`,
     );
+  if (total.armed > 0)
+    warn(io, `skipped ${count(total.armed, "armed overdue alert")}; to export one, give its ID`);
   if (total.overdue > 0)
     warn(
       io,
@@ -81,5 +84,5 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
         "split the lines into several files, and enqueue them in order",
     );
   }
-  return total.messages + total.withdrawn + total.superseded + total.overdue;
+  return total.messages + total.withdrawn + total.superseded + total.overdue + total.armed;
 }

@@ -62,6 +62,26 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.json("purge --all")).toEqual(expect.not.objectContaining({ skipped: 1 }));
   });
 
+  test.each(["", " --scheduled", " --search job", " --limit 5"])(
+    "ls --export%s skips and counts it, so that no copy can raise a false alarm",
+    async (filter) => {
+      await using job = await armedJob();
+      expect(await job.home.runLine(`ls --export${filter}`)).toBe(
+        "outbox: skipped 1 armed overdue alert; to export one, give its ID",
+      );
+    },
+  );
+
+  test("an export takes other scheduled messages, and the alert by ID or once it is due", async () => {
+    await using job = await armedJob();
+    await job.home.runLine("enqueue --kind note --to me --delay 1h --dedup-key backup-overdue");
+    expect(await job.home.runLine("ls --export")).toContain('"dedup_key":"backup-overdue"');
+    expect(await job.home.runLine("ls --export 1")).toMatch(/"not_before".*is overdue/);
+
+    await job.pass(2 * DAY);
+    expect(await job.home.runLine("ls --export")).toContain("is overdue");
+  });
+
   test.each(["cancel 1", "purge 1", "jobs forget job"])("%s reaches it", async (line) => {
     await using job = await armedJob();
     await job.home.runLine(line);

@@ -10,11 +10,15 @@ import {
   supersededText,
   unfinishedText,
 } from "../app/operator/operation_text.ts";
-import type { Operation } from "../app/operator/operations.ts";
+import type { MessageChange, Operation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
 import { shortDuration } from "../core/duration.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import { rawBody } from "../core/envelope.ts";
 import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";
+import { parseOrText } from "../core/json.ts";
+import { alertStateOf } from "../core/overdue_alert.ts";
 import { escapeControls } from "../core/text.ts";
 import { erasesOwner } from "../store/batches.ts";
 import { countRefused, countSkipped } from "../store/operations.ts";
@@ -159,6 +163,24 @@ function refusedCount({ refused, outcomes = [] }: Effect): number {
     : outcomes.filter(({ outcome }) => outcome !== "changed").length;
 }
 
+/** Names a job's overdue alert that an ID has selected, although a filter would skip it. */
+function alertWarnings(
+  row: Dispatch,
+  id: string,
+  { verb }: MessageChange,
+  now: number,
+): readonly string[] {
+  const state = alertStateOf(row, now);
+  const needsWarning = state === "armed" || (state === "disarmed" && verb === "retry");
+  if (!needsWarning) return [];
+
+  const { job }: Record<string, unknown> = Object(parseOrText(rawBody(row.payload) ?? ""));
+  const owner = typeof job === "string" ? `job ${job}` : "a job";
+  const alert = state === "armed" ? "the armed overdue alert" : "a disarmed overdue alert";
+  const effect = verb === "retry" ? "sent, although the job may not be overdue" : "disarmed";
+  return [`message ${id} is ${alert} of ${owner}, and would be ${effect}`];
+}
+
 /**
  * @param ids the IDs of this source as they were requested
  * @param now the time of the database
@@ -184,7 +206,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
   if ("refs" in operation) {
     const notes = outcomes.flatMap((result, at) =>
       result.outcome === "changed"
-        ? []
+        ? alertWarnings(result.row, `${ids[at]}`, operation, now)
         : `cannot ${operation.verb} ${ids[at]}: ${refusalOf(result, operation, now, ADVICE)}`,
     );
     if (operation.refs.length === 0) throw new OutboxError("no", notes.join("; "));

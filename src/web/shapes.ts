@@ -17,6 +17,7 @@
  * are written out. Only parameters and choices have exact values, because they go back to the
  * server.
  */
+import type { AlertState } from "../core/overdue_alert.ts";
 import type { Verb } from "./change_shapes.ts";
 
 export type Range = "hour" | "day" | "week";
@@ -244,6 +245,8 @@ export interface ListRow extends ShownMessageRow {
   readonly preview: string;
   /** The preview of a ping may have a time, which the page converts to the reader's zone. */
   readonly isPing: boolean;
+  /** Set for the overdue alert of a job, unless it has come due. */
+  readonly alertState: AlertState | null;
   /** False if the dashboard, or its role in this source, is read-only. */
   readonly mayChange: boolean;
 }

@@ -92,10 +92,11 @@ test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) =>
   const page = new Looking(place, STOPPED);
   const { rows } = await page.messages();
   expect(rows).not.toBeEmpty();
-  for (const { preview: _, isPing, mayChange, ...row } of rows.slice(0, 12)) {
+  for (const { preview: _, isPing, alertState, mayChange, ...row } of rows.slice(0, 12)) {
     const message = await page.message(row.ref);
     expect(message).toMatchObject({ ...row, isReadOnly: !mayChange });
     expect(isPing).toBe(row.kind === "revival_ping");
+    expect(alertState === "armed").toBe(message.why.includes("armed overdue alert"));
     const text = await printed(place, "show", row.ref);
     const [explanation] = text.replace(/^ +Acknowledge:.*\n/m, "").split("\n\n");
     const cancels = message.remedies.filter(

@@ -1,7 +1,8 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import { narrowedTo } from "../../core/filters.ts";
 import type { Preview, Verb } from "../change_shapes.ts";
-import type { ShownFix, Messages, ShownProblem, ShownMessageRow } from "../shapes.ts";
+import type { ListRow, ShownFix, Messages, ShownProblem } from "../shapes.ts";
+import type { RowSelection } from "./messages/selection.ts";
 import { type FilterParameters, isSearch, onlyValue, pendingFilterOf, statusOf } from "./url.ts";
 
 export interface OperatorStep {
@@ -136,24 +137,29 @@ const ROW_STEPS: readonly StatusStep[] = [
 ];
 
 /**
- * Returns the buttons for selected rows. Each names the rows that it applies to by ID.
- * @param onChanged gets the rows of a button once all of them are changed
+ * Returns the buttons for selected rows. Each names the rows that it applies to by ID, and unchecks
+ * them once all are changed.
  */
-export function stepsForRows<Row extends ShownMessageRow>(
-  rows: readonly Row[],
-  onChanged: (rows: readonly Row[]) => void,
+export function stepsForRows(
+  rows: readonly ListRow[],
+  selection: RowSelection,
 ): readonly OperatorStep[] {
   // An attempt may have failed by the time of the click, so the buttons stay as they are meanwhile.
-  const statusOfRow = ({ status }: Row): string => (status === "delivering" ? "pending" : status);
+  const statusOfRow = ({ status }: ListRow): string =>
+    status === "delivering" ? "pending" : status;
+  const retriable = rows.filter(
+    ({ ref, alertState }) => alertState === null || selection.isCheckedByHand(ref),
+  );
 
   return ROW_STEPS.flatMap(({ label, verb, params, statuses }) => {
-    const own = rows.filter((row) => statuses.includes(statusOfRow(row)));
+    const candidates = verb === "retry" ? retriable : rows;
+    const own = candidates.filter((row) => statuses.includes(statusOfRow(row)));
     if (own.length === 0) return [];
     return {
       label: `${label} (${own.length})`,
       verb,
       params: [...own.map(({ ref }) => ["id", ref] as const), ...params],
-      onComplete: () => onChanged(own),
+      onComplete: () => selection.uncheck(own),
     };
   });
 }

@@ -15,6 +15,7 @@ import {
 } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import { alertStateOf } from "../../core/overdue_alert.ts";
 import { readRef } from "../../core/ref.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl } from "../../core/text.ts";
@@ -226,6 +227,7 @@ async function entriesOf(
             ...rowOf(row, summarize(row, explainContext), source),
             preview: previews.get(row.seq) ?? "",
             isPing: row.kind === REVIVAL_KIND,
+            alertState: alertStateOf(row, explainContext.now),
             mayChange,
           }
         : null,

@@ -100,7 +100,7 @@ function Results({ filter, list, selection, isLastOfSeveral, onNewer }: ResultsP
   const rows = withChecked(list.rows, selection);
   const selected = selection.rows.length;
   const changeable = selection.rows.filter((row) => unlisted.get(row.ref) !== null);
-  const rowSteps = stepsForRows(changeable, (changed) => selection.set(changed, false));
+  const rowSteps = stepsForRows(changeable, selection);
   const listSteps = total.count > 0 ? stepsFor(filter, list) : stepsWithoutMatches(filter);
 
   // Rows must not move when the first one is checked, even if its buttons need fewer lines.

@@ -4,6 +4,9 @@
  * Without a checked row, the buttons act on the whole filter. So only the user may uncheck a row:
  * by hand, by confirming a change of it, or by choosing another filter. A checked message that
  * leaves the page, as under Pending during an attempt, is read by its ID and stays in the table.
+ *
+ * Like a filter, "Select all" passes over the overdue alerts of jobs. It checks no armed alert, and
+ * Retry takes a disarmed one only if that was checked by hand.
  */
 import { useState } from "preact/hooks";
 import type { ListRow, Messages, Rows } from "../../shapes.ts";
@@ -23,30 +26,50 @@ export interface RowSelection {
   /** As they were last seen. */
   readonly rows: readonly ListRow[];
   readonly has: (ref: string) => boolean;
-  readonly set: (rows: readonly ListRow[], isSelected: boolean) => void;
+  readonly isCheckedByHand: (ref: string) => boolean;
+  readonly checkByHand: (row: ListRow) => void;
+  readonly checkAll: (rows: readonly ListRow[]) => void;
+  readonly uncheck: (rows: readonly ListRow[]) => void;
 }
 
 /** It lives outside the view, so that it lasts while the user looks at a message. */
-const checked = { filter: "", rows: new Map<string, ListRow>() };
+const checked = { filter: "", rows: new Map<string, ListRow>(), byHand: new Set<string>() };
 
 export function useRowSelection(filter: FilterParameters, list: CheckedList | null): RowSelection {
   const [, setChanges] = useState(0);
   // Links write the same filter in different orders.
   const query = queryOf(filter).split("&").toSorted().join("&");
-  if (checked.filter !== query) checked.rows.clear();
+  if (checked.filter !== query) {
+    checked.rows.clear();
+    checked.byHand.clear();
+  }
   checked.filter = query;
 
   for (const row of list === null ? [] : [...list.rows, ...list.unlisted.values()])
     if (row !== null && checked.rows.has(row.ref)) checked.rows.set(row.ref, row);
 
-  const set: RowSelection["set"] = (rows, isSelected) => {
-    for (const row of rows) {
-      if (isSelected) checked.rows.set(row.ref, row);
-      else checked.rows.delete(row.ref);
-    }
-    setChanges((changes) => changes + 1);
+  const redraw = (): void => setChanges((changes) => changes + 1);
+  return {
+    rows: [...checked.rows.values()],
+    has: (ref) => checked.rows.has(ref),
+    isCheckedByHand: (ref) => checked.byHand.has(ref),
+    checkByHand(row) {
+      checked.rows.set(row.ref, row);
+      checked.byHand.add(row.ref);
+      redraw();
+    },
+    checkAll(rows) {
+      for (const row of rows) checked.rows.set(row.ref, row);
+      redraw();
+    },
+    uncheck(rows) {
+      for (const { ref } of rows) {
+        checked.rows.delete(ref);
+        checked.byHand.delete(ref);
+      }
+      redraw();
+    },
   };
-  return { rows: [...checked.rows.values()], has: (ref) => checked.rows.has(ref), set };
 }
 
 /** Adds the checked messages that a page of the list lacks. */

@@ -26,7 +26,6 @@ export function Table({ rows: latest, unlisted, now, selection }: TableProps) {
 
   const selectable = rows.map(({ row }) => row).filter((row) => row.mayChange);
   const canSelect = selectable.length > 0;
-  const isAll = selectable.every(({ ref }) => selection.has(ref));
 
   return (
     <table
@@ -42,19 +41,7 @@ export function Table({ rows: latest, unlisted, now, selection }: TableProps) {
     >
       <thead>
         <tr>
-          {canSelect && (
-            <th class="select">
-              <label>
-                <input
-                  type="checkbox"
-                  checked={isAll}
-                  indeterminate={!isAll && selection.rows.length > 0}
-                  onChange={() => selection.set(selectable, !isAll)}
-                />
-                <span>Select all on this page</span>
-              </label>
-            </th>
-          )}
+          {canSelect && <SelectAllCell rows={selectable} selection={selection} />}
           <th class="ref numeric">ID</th>
           <th class="status">Status</th>
           <th class="kind">Kind</th>
@@ -79,6 +66,26 @@ export function Table({ rows: latest, unlisted, now, selection }: TableProps) {
         ))}
       </tbody>
     </table>
+  );
+}
+
+function SelectAllCell({ rows, selection }: { rows: readonly ListRow[]; selection: RowSelection }) {
+  const unarmed = rows.filter(({ alertState }) => alertState !== "armed");
+  const isAll = unarmed.length > 0 && unarmed.every(({ ref }) => selection.has(ref));
+
+  return (
+    <th class="select">
+      <label>
+        <input
+          type="checkbox"
+          checked={isAll}
+          indeterminate={!isAll && selection.rows.length > 0}
+          disabled={unarmed.length === 0}
+          onChange={() => (isAll ? selection.uncheck(rows) : selection.checkAll(unarmed))}
+        />
+        <span>Select all on this page</span>
+      </label>
+    </th>
   );
 }
 
@@ -153,7 +160,9 @@ function CheckboxCell({ row, selection }: { row: ListRow; selection: RowSelectio
             type="checkbox"
             aria-label={`Select message ${row.ref}`}
             checked={selection.has(row.ref)}
-            onChange={(event) => selection.set([row], event.currentTarget.checked)}
+            onChange={(event) =>
+              event.currentTarget.checked ? selection.checkByHand(row) : selection.uncheck([row])
+            }
           />
         </label>
       )}

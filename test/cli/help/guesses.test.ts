@@ -435,7 +435,9 @@ test.each([
   expect([code, JSON.parse(stdout).id]).toEqual([0, 2]);
   const [why, command = ""] = stderr.split("; did you mean: ");
   expect(why).toBe(`outbox: no recent message has ${unknown}`);
-  expect(await me.runShellLine(command)).toMatchObject({ code: 0, stderr: "" });
+  // Another scope can overlap with the one that ends, and is then named.
+  const onlyLeftHolds = expect.stringMatching(/^(outbox: .* stay under the hold .*\n)*$/);
+  expect(await me.runShellLine(command)).toMatchObject({ code: 0, stderr: onlyLeftHolds });
   expect(await changes(me)).toBe(effect);
 });
 

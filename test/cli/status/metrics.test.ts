@@ -72,7 +72,7 @@ test("status --prometheus reports all sources in one page, whatever kinds and de
     'outbox_dispatches{source="default",status="dead_letter"} 1',
   ]);
   const types = lines(page, "# TYPE ");
-  expect([types.length, new Set(types).size]).toEqual([13, 13]);
+  expect([types.length, new Set(types).size]).toEqual([14, 14]);
   expect(lines(page, "outbox_source_up")).toEqual(
     ["default", "shop"]
       .map((name) => `outbox_source_up{source="${name}"} 1`)

@@ -20,10 +20,10 @@ forEachEngine((open) => {
       { ...all, deliverTo: "seat-2" },
       { ...all, deliverTo: "seat-1", kind: "ping" },
       all,
-      "all",
     ] as const;
     for (const scope of others)
-      expect(await store.resume(scope, by)).toEqual({ holds: 0, circuit: null });
+      for (const force of [false, true])
+        expect(await store.resume(scope, { ...by, force })).toEqual({ holds: 0, circuit: null });
     expect(await claim()).toEqual([]);
     expect(await store.resume({ ...all, deliverTo: "seat-1" }, by)).toEqual({
       holds: 0,

@@ -189,7 +189,7 @@ forEachEngine((open) => {
     expect((await audit(world)).slice(1)).toEqual([
       ["dispatch.hold", { ...names, kind: "ping", note: null, ends_at: null }],
       ["dispatch.resume", { ...names, ended: 1, circuit_closed: true }],
-      ["dispatch.resume", { all: true, ended: 1 }],
+      ["dispatch.resume", { all: true, ended: 1, force: true }],
     ]);
   });
 

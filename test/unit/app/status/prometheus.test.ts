@@ -30,6 +30,7 @@ const exposed = (
 ): SourceMetrics => ({
   path: "/outbox.db",
   lagByKind: [],
+  failingSeries: 0,
   source,
   metrics: { ...NOTHING, ...metrics },
   circuits: circuits.map((deliver_to) => ({ ...OPEN, deliver_to, destinations: 1 })),
@@ -79,6 +80,7 @@ describe("a page of metrics", () => {
       "outbox_dispatch_lag_seconds_bucket",
       "outbox_dispatch_lag_seconds_sum",
       "outbox_dispatch_lag_seconds_count",
+      "outbox_failing_series",
       "outbox_circuits_open",
       "outbox_destinations_paused",
       "outbox_holds",

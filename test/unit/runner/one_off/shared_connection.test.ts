@@ -25,7 +25,7 @@ function shared(refusedSeq?: number) {
       const seqs = settle.map(({ claim }) => claim.seq);
       transactions.push(seqs);
       if (seqs.some((seq) => seq === refusedSeq)) throw new OutboxError("data", "refused");
-      return { settled: seqs, renewed: renew.map(({ seq }) => seq) };
+      return { settled: seqs, renewed: renew.map(({ seq }) => seq), failingSeries: seqs };
     },
     close: async () => {},
   };
@@ -40,7 +40,8 @@ function shared(refusedSeq?: number) {
 test("writes with the same circuit options share a transaction, and get their own results", async () => {
   const { transactions, write } = shared();
   const results = await Promise.all([write(1), write(2, { ...CIRCUIT, failures: 5 }), write(3)]);
-  expect(results).toEqual([1, 2, 3].map((seq) => ({ settled: [seq], renewed: [-seq] })));
+  expect(results).toMatchObject([1, 2, 3].map((seq) => ({ settled: [seq], renewed: [-seq] })));
+  expect(results.map(({ failingSeries }) => failingSeries)).toEqual([[1, 3], [2], []]);
   expect(transactions).toEqual([[1, 3], [2]]);
 });
 

@@ -266,7 +266,11 @@ export type Placeholder = (typeof PLACEHOLDERS)[number];
  * The placeholders that hold the message. A command that uses none of them gets the message on
  * stdin.
  */
-const CARRIES_MESSAGE = ["payload", "body", "text"] as const satisfies readonly Placeholder[];
+export const CARRIES_MESSAGE = [
+  "payload",
+  "body",
+  "text",
+] as const satisfies readonly Placeholder[];
 
 /** Returns the placeholder if the whole element is one, else null. */
 export function placeholderOf(element: string): Placeholder | null {

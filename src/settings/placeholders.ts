@@ -1,5 +1,10 @@
 /** Finds wrong placeholders. Each stops only its own route, so the schema does not refuse them. */
-import { type PlaceholderMistake, PLACEHOLDERS, placeholderOf } from "../core/template.ts";
+import {
+  CARRIES_MESSAGE,
+  type PlaceholderMistake,
+  PLACEHOLDERS,
+  placeholderOf,
+} from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import type { Path } from "./settings.ts";
 import { excerpt, settingName } from "./validators.ts";
@@ -36,11 +41,36 @@ function programProblem(program: string): string | null {
 function argumentProblem(argument: string): string | null {
   if (placeholderOf(argument) !== null) return null;
   if (BRACED_WORD.test(argument)) return unknownPlaceholder(argument);
+
   const inner = placeholderIn(argument);
-  return inner === undefined
-    ? null
-    : `has ${inner} inside a longer text, where it is not replaced; make it a separate argument`;
+  if (inner !== undefined)
+    return `has ${inner} inside a longer text, where it is not replaced; make it a separate argument`;
+
+  // The command would succeed, and deliver nothing of the message.
+  const unset = CARRIES_MESSAGE.find((name) => usesUnsetVariable(argument, name));
+  if (unset === undefined) return null;
+  return (
+    `has \${${unset}}, which is not a placeholder; pass {${unset}} as a separate argument, ` +
+    `or write $${unset} for a variable that is set elsewhere`
+  );
 }
+
+/**
+ * Whether a script uses `${name}` without setting it. A statement that uses the variable does not
+ * count as setting it, because `curl -d text=${text}` only looks like an assignment.
+ */
+function usesUnsetVariable(script: string, name: string): boolean {
+  const use = `\${${name}}`;
+  if (!script.includes(use)) return false;
+
+  const assignment = new RegExp(`(?:^|[\\s({$])${name}\\s*[:+]?=`);
+  const binding = new RegExp(`\\b(?:${BINDING_WORDS.join("|")})\\s.*\\b${name}\\b`);
+  const others = script.split(/[;\n]|&&|\|\|/).filter((statement) => !statement.includes(use));
+  return !others.some((statement) => assignment.test(statement) || binding.test(statement));
+}
+
+/** The words of shells and of JavaScript that set the variables which follow them. */
+const BINDING_WORDS = ["read", "for", "mapfile", "readarray", "printf -v", "const", "let", "var"];
 
 /** Braces after `$` belong to a script, as in `echo "${title}"`. */
 function placeholderIn(text: string): string | undefined {

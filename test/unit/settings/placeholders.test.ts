@@ -41,6 +41,49 @@ test.each([
   expect(commandMistakes(template)).toEqual([expect.stringContaining(text)]);
 });
 
+const scriptMistakes = (script: string): string[] =>
+  commandMistakes(JSON.stringify(["sh", "-c", script]));
+
+test.each(["text", "body", "payload"])("${%s} is a mistake, because it sends nothing", (name) => {
+  expect(scriptMistakes(`echo "SECRET: \${${name}}"`)).toEqual([
+    `dispatch.notify_template[2] has \${${name}}, which is not a placeholder; pass {${name}} as a separate argument, or write $${name} for a variable that is set elsewhere`,
+  ]);
+});
+
+test.each([
+  "${text}",
+  "text=${text}",
+  "--text=Alert: ${text}",
+  '{"text": "${text}"}',
+  "curl -d text=${text} localhost",
+  'curl -d "text=Alert; ${text}" localhost',
+  'curl "localhost?to=me&text=${text}"',
+  'text="Alert: ${text}"; echo "$text"',
+  'context=$1; echo "${text}"',
+  'read -r text_id; echo "${text}"',
+  'echo "Please read this text: ${text}"',
+  'text=$1; echo "${text} ${body}"',
+])("%j does not set the variable that it sends", (script) => {
+  expect(scriptMistakes(script)).toEqual([expect.stringContaining("is not a placeholder")]);
+});
+
+test.each([
+  'text=$(cat); curl -d "text=${text}" localhost',
+  'set -e\nbody="$1"\nbody="[${body}]"\necho "${body}"',
+  'export payload="$(cat | jq -c .)" && echo "${payload}"',
+  'send() { echo "${text}"; }; title=$1 text=$2; send',
+  'IFS= read -r title text; echo "${title}: ${text}"',
+  'jq -r .body | while read -r body; do echo "${body}"; done',
+  'for text in "$@"; do echo "${text}"; done',
+  'printf -v text "%s" "$1"; echo "${text}"',
+  ': "${text:=$1}"; echo "${text}"',
+  "const text = process.argv[1]; console.log(`${text}`)",
+  "const { id, body } = JSON.parse(process.argv[1]); console.log(`${body}`)",
+  'echo "${title} ${HOME} $text ${TEXT} ${text_id}"',
+])("the variables of %j are the script's", (script) => {
+  expect(scriptMistakes(script)).toEqual([]);
+});
+
 test("a script may have braces of its own", () => {
   expect(commandMistakes("[sh, -c, \"awk '{print}' | xargs -I {} echo {a,b}\"]")).toEqual([]);
 });

@@ -59,8 +59,6 @@ type Given = ScheduleOptions & StoredScheduleOptions;
 /** The request checks these two. */
 const OPTIONS = { ...SCHEDULE_OPTIONS, tenant_id: () => null, user_id: () => null };
 
-const DAY_MS = 86_400_000;
-
 /** How far the application's clock may be ahead of the server's without costing a runner a look. */
 const CLOCK_TOLERANCE_S = 60;
 
@@ -94,17 +92,8 @@ function checkedSchedule(name: string, options: Given, kinds: Kinds | undefined)
   try {
     checkOptions("its options", options, OPTIONS, STORED_SCHEDULE_COUNTERPARTS);
     // Workers may be in different zones, also on SQLite.
-    const { timezone = "UTC", ...others } = options;
-    const fields = fieldsOf(others, kinds);
-
-    // A zone has no effect on an interval. With whole days, a local time of day must be meant.
-    if (timezone !== "UTC" && fields.every !== undefined && fields.every % DAY_MS === 0)
-      throw bad(
-        "it has a timezone, but every counts from its creation",
-        'use cron for a local time of day, such as "0 9 * * *", or remove the timezone',
-      );
-
-    return scheduleIn({ ...fields, name, timezone }, "");
+    const { timezone = "UTC" } = options;
+    return scheduleIn({ ...fieldsOf(options, kinds), name, timezone }, "");
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     throw bad(

@@ -116,7 +116,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       ["s", { ...valid, cron: "0 9 31 2 *" }, "never fires"],
       ["s", { ...valid, every: "1h" }, "both cron and every"],
       ["s", { ...valid, timezone: "Berlin" }, 'unknown time zone "Berlin"'],
-      ["s", { ...valid, cron: undefined, every: "1d", timezone: "Europe/London" }, "its creation"],
+      ["s", { ...valid, cron: undefined, every: "1d", timezone: "Europe/London" }, "use cron"],
       ["s", { ...valid, pattern: "* * * * *" }, 'unknown key "pattern"'],
       ["s", { ...valid, tenant_id: 7 }, "tenant_id must be a string"],
       ["s", undefined, "must be an object"],
@@ -131,6 +131,8 @@ describe.each([...ENGINES])("%s", (engine) => {
 
     const hourly = { ...valid, cron: undefined, every: "1h", timezone: "Asia/Kolkata" };
     expect(await errorOf(() => outbox.schedule(app.db, "é".repeat(100), hourly))).toBe("no error");
+    const inUtc = { ...hourly, every: "1d", timezone: "Etc/UTC" };
+    expect(await errorOf(() => outbox.schedule(app.db, "s", inUtc))).toBe("no error");
   });
 
   rareTest("a schedule that the database refuses stops no other, and fails no drain", async () => {

@@ -60,13 +60,18 @@ testMatrix(1, [true, false])(
 
 testMatrix(2, [
   ["1d", "Europe/Berlin", false],
+  ["6h", "Europe/Berlin", true],
   ["1h", "Europe/Berlin", true],
   ["1d", "UTC", true],
   ["1d", "Europe/London", false],
-  ["2h", "Europe/Berlin", false],
-  ["1h", "Asia/Kolkata", false],
+  ["7d", "Etc/UTC", true],
+  ["1d", "utc", true],
+  ["48h", "Africa/Abidjan", false],
+  ["36h", "Europe/Berlin", true],
+  ["2h", "Europe/Berlin", true],
+  ["1h", "Asia/Kolkata", true],
   ["30m", "Asia/Kolkata", true],
-  ["1h", "Australia/Lord_Howe", false],
+  ["1h", "Australia/Lord_Howe", true],
   ["3h", "America/Sao_Paulo", true],
 ])("every: %s with the timezone %s is valid: %p", async (every, timezone, isValid) => {
   const schedules = { s: { ...TEA, every, timezone } };

@@ -154,9 +154,25 @@ function rememberingSecond(latest: Recurrence["latest"]): Recurrence["latest"] {
 const LONG_NAMES =
   /(?:sun|mon|tues|wednes|thurs|fri|satur)day|(?:jan|febr)uary|march|april|june|july|august|(?:septem|octo|novem|decem)ber/gi;
 
-/** Turns `monday` into `mon`, because Croner knows only short names. Timings are stored so too. */
-export function withShortNames(cron: string): string {
-  return cron.replace(LONG_NAMES, (name) => name.slice(0, 3).toLowerCase());
+/** The last value of each field, from the second to the weekday. */
+const LAST_VALUES = [59, 59, 23, 31, 12, 7];
+
+/**
+ * Rewrites what Croner does not accept: `monday` becomes `mon`, and the minutes `0/5` become
+ * `0-59/5`. Timings are stored in this form, so that older releases can read them.
+ */
+export function standardCron(cron: string): string {
+  const short = cron.replace(LONG_NAMES, (name) => name.slice(0, 3).toLowerCase());
+  const lastValues = LAST_VALUES.slice(-short.trim().split(/\s+/).length);
+  return short.replace(/\S+/g, (field) => withStepRanges(field, lastValues.shift() ?? 0));
+}
+
+/** A start beyond the last value is also the end, so that the parser calls that value invalid. */
+function withStepRanges(field: string, last: number): string {
+  return field.replace(
+    /(?<=^\+?|,)\w+(?=\/)/g,
+    (start) => `${start}-${Number(start) > last ? start : last}`,
+  );
 }
 
 const FIELDS = 'write minute, hour, day, month and weekday, as in "0 9 * * mon-fri", or "@daily"';
@@ -165,7 +181,7 @@ const FIELDS = 'write minute, hour, day, month and weekday, as in "0 9 * * mon-f
 export function checkCron(cron: string): string {
   const bad = (why: string, hint = FIELDS): Error => new OutboxError("data", why, hint);
   if (cron.length > 255) throw bad("the expression has more than 255 characters");
-  if (isPlain(withShortNames(cron))) return cron;
+  if (isPlain(standardCron(cron))) return cron;
 
   if (/^\s*@every\b/i.test(cron)) throw bad("@every is not supported", "use every instead of cron");
   // The parser takes a text with a colon for a single date.
@@ -174,7 +190,7 @@ export function checkCron(cron: string): string {
 
   let first: number;
   try {
-    first = onClock(withShortNames(cron)).next(0);
+    first = onClock(standardCron(cron)).next(0);
   } catch (error) {
     if (cron.includes("@")) throw bad(`"${cron}" is not a supported nickname`);
     const why = (error as Error).message.replace(/^\w+: (.)|\.$/g, (_, c = "") => c.toLowerCase());

@@ -44,6 +44,17 @@ test.each([
   expect(read(long).timing).toEqual(read(short).timing);
 });
 
+test.each([
+  ["0/5 * * * *", "0-59/5 * * * *"],
+  ["10/20 5/15 8/4 1/10 2/3 *", "10-59/20 5-59/15 8-23/4 1-31/10 2-12/3 *"],
+  ["1,10-20/5,30/10,45/7 9 * * *", "1,10-20/5,30-59/10,45-59/7 9 * * *"],
+  ["0 9 * February/3 Monday/2", "0 9 * feb-12/3 mon-7/2"],
+  [" 0  9 13 * +1/2 ", " 0  9 13 * +1-7/2 "],
+  ["*/5 10-20/2 * * mon-fri/2", "*/5 10-20/2 * * mon-fri/2"],
+])("%j is stored as %j, which older releases can read", (written, stored) => {
+  expect(read(written).timing).toEqual({ cron: stored, timezone: "UTC" });
+});
+
 test.each(["0 9 * * Mondays", "0 9 * Monday *", "0 9 * * June", "0 9 * * MondayFriday"])(
   "%s is refused",
   (cron) => expect(() => checkCron(cron)).toThrow(),

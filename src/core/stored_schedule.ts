@@ -17,15 +17,7 @@ import { OutboxError } from "./errors.ts";
 import { parseOrText } from "./json.ts";
 import { recurrenceOf, type ScheduleTiming } from "./recurrence.ts";
 import { type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
-import {
-  dueOf,
-  EVERY_MS,
-  knownSince,
-  messageOf,
-  nextOf,
-  type Owed,
-  requestFor,
-} from "./schedule.ts";
+import { dueOf, EVERY_MS, messageOf, nextOf, type Owed, requestFor } from "./schedule.ts";
 import type { Schedule } from "./schedule.ts";
 import { scheduleRunId, storedScheduleKey } from "./stored_text.ts";
 import { fixedZone, namedZone } from "./time_zones.ts";
@@ -164,8 +156,10 @@ export function advanceStored(stored: ScheduleWithPositions, time: number): Adva
   const now = Math.floor(time * 1_000 + 0.001) / 1_000;
   const { due, next } = occurrencesOf(stored, now);
 
-  // `at` never moves back, even if the clock does.
-  const at = Math.max(now, knownSince(owedOf(stored).served));
+  // If nothing is owed, the latest position stays where it is. A runner with other rules for the
+  // time zone may still find an occurrence between there and now.
+  const unmoved = stored.positions.at(-1)?.at ?? now;
+  const at = due === null ? unmoved : now;
   const request = due === null ? null : requestFor(scheduleOf(stored), due, now);
   return { timing: stored.timing, at, next_at: next, last_at: due, request };
 }

@@ -164,6 +164,26 @@ forEachEngine((open, engine) => {
       expect(await after(world, HOUR, cron)).toEqual(["s 01T10:00"]);
     });
 
+    rareTest("a runner with other zone rules that finds nothing owed loses no day", async () => {
+      await using it = await start();
+      const { world, cron } = it;
+      await it.store("s", daily(9));
+      await world.advanceClock(9 * HOUR + 5);
+
+      // For this runner, 9:00 comes an hour later.
+      const stored = await world.store.storedSchedule("s");
+      const timing = JSON.stringify(daily(10, { timezone: "UTC" }));
+      const positions = stored.positions.map((each) => ({ ...each, timing }));
+      const advanced = advanceStored({ ...stored, timing, positions }, world.now);
+      const look = { id: stored.id, first_revision: 1, revision: 1, moves: 0, kind: "k" };
+      const change = { ...look, retry_at: 0, error: null, action: "advance", ...advanced };
+      await world.store.advanceStoredSchedules([{ ...change, timing: stored.timing }], null);
+      expect(await world.store.storedKinds()).toMatchObject([{ in_s: HOUR - 5 }]);
+
+      expect(await after(world, HOUR, cron)).toEqual(["s 01T09:00"]);
+      expect(await after(world, DAY, cron)).toEqual(["s 02T09:00"]);
+    });
+
     if (engine === "postgres")
       rareTest.each([-DAY, 400 * DAY])("an application's clock may be off by %d s", async (s) => {
         await using it = await start();
@@ -186,6 +206,19 @@ forEachEngine((open, engine) => {
       expect(rawBody(cron.sent[0].payload)).toBe('{"text":"new"}');
       expect(await after(world, 12 * HOUR, cron)).toEqual([]);
       expect(await world.count("dispatch_stored_positions")).toBe(1);
+    });
+
+    rareTest("does not apply to the past at a later look either", async () => {
+      await using it = await start();
+      const { world, cron } = it;
+      await it.store("s", daily(20));
+      await world.advanceClock(10 * HOUR);
+      await it.store("s", daily(9));
+      expect(await after(world, 60, cron)).toEqual([]);
+
+      await it.store("s", daily(9, { kind: "other" }));
+      expect(await after(world, 60, cron)).toEqual([]);
+      expect(await after(world, 23 * HOUR, cron)).toEqual(["s 02T09:00"]);
     });
 
     rareTest.each([

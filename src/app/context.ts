@@ -29,6 +29,8 @@ export interface Context extends HostProcess {
   readonly scheduleZone?: Zone | undefined;
   /** Accepts a database on a network file system. */
   readonly allowNetworkFs: boolean;
+  /** Opens every database read-only, so that a command that changes nothing migrates none. */
+  readonly isReadOnly?: boolean;
   /** Allows skipping `schedules` in the settings, because checking them slows down an enqueue. */
   readonly skipsSchedules?: boolean;
   /** The author of changes, as recorded in the history and the audit log. */

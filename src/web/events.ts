@@ -1,7 +1,7 @@
 /** Tells open dashboards when to refresh. While none is listening, no database is open. */
 import type { Context } from "../app/context.ts";
 import type { Source } from "../app/database/databases.ts";
-import { inDatabase } from "../app/database/open.ts";
+import { openOptions, withStore } from "../app/database/open.ts";
 import { knownSources } from "../app/status/status.ts";
 import { createInspector } from "../app/status/surroundings.ts";
 import { wakeups } from "../app/messages/watch.ts";
@@ -107,7 +107,9 @@ export class Events {
 
   private watchOpen(source: Source, stop: AbortSignal): Promise<void> {
     const { context } = this;
-    return inDatabase(source, context, async (store) => {
+    // Noticing a commit needs no schema, and a copy that is migrated in memory would never change.
+    const asItIs = { ...openOptions(source, context), migrates: "never" } as const;
+    return withStore(asItIs, context, async (store) => {
       const options = { clock: context.clock, stop, maxWaitMs: () => GAP_MS };
       for await (const _ of wakeups([source], options))
         if (await store.changed()) void this.report();

@@ -50,6 +50,7 @@ export function openOptions(database: DatabaseLocation, context: Context): OpenO
     limits: database.isOneOfSeveral === true ? { connectMs: BRIEF_CONNECT_MS } : {},
     isInterrupted: context.isInterrupted,
     missing: "refuse",
+    ...(context.isReadOnly === true && { readOnly: true }),
     createDirectory: false,
     checkFileSystem: false,
     allowNetworkFs: true,

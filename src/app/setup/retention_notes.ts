@@ -17,7 +17,7 @@ import { noteOptions, withStore } from "../database/open.ts";
 export async function retentionNotes(context: Context, settings: Settings): Promise<string[]> {
   const linesOf = async (source: Source): Promise<string[]> => {
     try {
-      const options = { ...noteOptions(source, context), neverMigrates: true };
+      const options = { ...noteOptions(source, context), migrates: "only in memory" } as const;
       return await withStore(options, context, (store) => notesOf(store, source.name, settings));
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;

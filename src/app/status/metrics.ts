@@ -25,7 +25,10 @@ export interface MetricsReport {
 
 export async function getMetrics(context: Context): Promise<MetricsReport> {
   const sources = sourcesOf(context, (await lenientSettings(context)).settings);
-  return readMetrics(sources, context, (source) => openOptions(source, context));
+  return readMetrics(sources, context, (source) => ({
+    ...openOptions(source, context),
+    migrates: "in memory if small",
+  }));
 }
 
 export async function readMetrics(

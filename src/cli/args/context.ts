@@ -16,6 +16,7 @@ export function contextOf(
 ): Context {
   // Commands that outbox starts inherit the flag as a variable.
   const env = args.on("allow-shared-dir") ? { ...io.env, OUTBOX_ALLOW_SHARED_DIR: "1" } : io.env;
+  const isOn = (flag: string): boolean => args.takes(flag) && args.on(flag);
   return {
     env,
     cwd: io.cwd,
@@ -28,7 +29,8 @@ export function contextOf(
     db: args.text("db"),
     source,
     allowSharedDir: allowsSharedDir(env["OUTBOX_ALLOW_SHARED_DIR"]),
-    allowNetworkFs: args.takes("allow-network-fs") && args.on("allow-network-fs"),
+    allowNetworkFs: isOn("allow-network-fs"),
+    isReadOnly: isOn("dry-run") || isOn("read-only"),
     actor: `uid ${io.uid}`,
     warn: (text) => warn(io, text),
     inform: (text) => {

@@ -35,10 +35,11 @@ export interface SqliteOpenOptions extends CommonOptions, DriverOption {
    */
   readonly readsOnFullDisk?: true;
   /**
-   * With `readOnly`, a large file with an older schema is read as it is. A query then fails if it
-   * needs something that the schema lacks.
+   * How a caller that only reads treats an older schema. `readOnly` implies "in memory if small".
+   * With "only in memory", a large file is read as it is, and with "never" every file. A query then
+   * fails if it needs something that the schema lacks.
    */
-  readonly neverMigrates?: boolean;
+  readonly migrates?: "in memory if small" | "only in memory" | "never";
   /** Called after the schema was upgraded, with the name of the copy made before. */
   readonly onCopy?: (copy: string) => void;
   /**

@@ -35,11 +35,12 @@ export async function prepare(db: Handle, options: SqliteOpenOptions): Promise<H
   else {
     const wanted = options.migrations?.length ?? SCHEMA_REVISION;
     refuseNewer(owner.version, options.path);
-    if (owner.revision >= wanted) return db;
+    if (owner.revision >= wanted || options.migrates === "never") return db;
 
     const { readOnly, ...writable } = options;
-    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, options);
-    if (options.neverMigrates === true) return db;
+    const onlyReads = readOnly === true || options.migrates !== undefined;
+    if (onlyReads && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, options);
+    if (options.migrates === "only in memory") return db;
 
     try {
       using writer = readOnly === true ? await openAny(writable) : null;

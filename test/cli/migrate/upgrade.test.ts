@@ -12,6 +12,7 @@ import { breaches } from "../../store/invariants.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { seqOf, STAGES, writeDatabase } from "../../fixtures/store/stages.ts";
 import { Looking } from "../../web/looking.ts";
+import { Serving } from "../../web/serving.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
@@ -256,6 +257,69 @@ test("status, a dry run and the dashboard read an older file without changing it
   await place.runInProcess(["run", "--once", "--dry-run"], { stdout: /seat-1/, stderr: /^/ });
   expect(JSON.stringify(await new Looking(place).overview())).toContain("resume --to held");
   expect(files(place)).toEqual(before);
+});
+
+/** Makes a workstation whose main database and source `shop` both have this schema. */
+function withShop(version: number): Workstation {
+  const place = workstation(version);
+  const shop = join(dirname(place.database), "shop.db");
+  writeDatabase(shop, hostClock.now(), version);
+  return place.settings({ sources: { shop }, dispatch: { notify_template: ["true"] } });
+}
+
+test.each([
+  "move 1 --into shop --dry-run",
+  "move --all --into shop --dry-run",
+  "retry 11 --dry-run",
+  "retry --all --dry-run",
+  "cancel 1 --dry-run",
+  "cancel --to seat-1 --dry-run",
+  "purge shop:7 --dry-run",
+  "purge --all --dry-run",
+  "purge --tenant-id acme --dry-run",
+  "hold --all --dry-run",
+  "resume --to held --dry-run",
+  "status --json",
+  "status --prometheus",
+])("%s migrates no source, and works as it does with current ones", async (line) => {
+  const codes = [];
+  for (const revision of [5, SCHEMA_REVISION]) {
+    using place = withShop(revision);
+    const before = files(place);
+    codes.push((await inProcess(line.split(" "), { cwd: place.home, env: place.env() })).code);
+    expect(files(place)).toEqual(before);
+  }
+  expect(codes[0]).toBe(codes[1]);
+  expect(codes[0]).toBeLessThan(2);
+});
+
+test("a read-only dashboard migrates no source, and still reports changes", async () => {
+  using place = withShop(5);
+  const before = files(place);
+  await using web = await Serving.start(place, ["--read-only"]);
+
+  let heard = "";
+  const write = (bytes: Uint8Array): void => void (heard += Buffer.from(bytes).toString());
+  const { body } = await web.ask("api/events");
+  body?.pipeTo(new WritableStream({ write })).catch(() => undefined);
+  await until(() => heard.includes("changed"));
+  for (const query of ["verb=purge&id=7", "verb=cancel&to=seat-1", "verb=hold&to=seat-1"])
+    expect(await web.preview(query)).toMatchObject({ isReadOnly: true });
+  expect(files(place)).toEqual(before);
+
+  // The first change may only be the last source that has opened.
+  for (const id of ["1", "2"]) {
+    heard = "";
+    await place.runLine(`cancel ${id}`);
+    await until(() => heard.includes("changed"));
+  }
+});
+
+test("a dashboard that may make changes migrates an older file for them", async () => {
+  using place = workstation(5);
+  await using web = await Serving.start(place);
+  await web.change(await web.preview("verb=cancel&id=1"));
+  expect(place.row(1).reason_code).toContain("cancel");
 });
 
 test("an additive migration of a later release locks nobody out", async () => {

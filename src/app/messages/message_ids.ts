@@ -44,7 +44,8 @@ export async function resolveIds(
   const everywhere = refs.some(isWithoutPlace)
     ? sourcesToLookAt(context, settings).filter(({ path }) => path !== except)
     : [];
-  const needsSearch = everywhere.length > 1 || except !== null;
+  // With nowhere else to search, the ID is taken to be in the command's own database.
+  const needsSearch = everywhere.length > (except === null ? 1 : 0);
   const isLookedFor = (ref: Given): boolean => needsSearch && isWithoutPlace(ref);
 
   const pathOf = new Map<Given, string>();

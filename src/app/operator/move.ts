@@ -32,7 +32,9 @@ export async function moveMessages(
     throw new OutboxError(
       "usage",
       `the messages are already in ${name}`,
-      "choose a different source",
+      name === "default"
+        ? "that is $OUTBOX_DB if it is set; name the origin with --source or --db"
+        : "choose a different source",
     );
 
   const move = new Transfer(from, into, { route, which, actor, dryRun });

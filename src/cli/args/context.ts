@@ -50,7 +50,12 @@ function allowsSharedDir(value: string | undefined): boolean {
  * @throws OutboxError `usage`
  */
 export function checkDatabaseUrl(args: Args, io: Io): void {
-  const given = givenDatabase(contextOf(args, io, {}));
+  checkGivenUrl(contextOf(args, io, {}));
+}
+
+/** Like `checkDatabaseUrl`, for a context that differs from the command line. */
+export function checkGivenUrl(context: Context): void {
+  const given = givenDatabase(context);
   if (given === null || !isConnectionUrl(given.text)) return;
   const { from, text } = given;
   if (from === "--db" && splitPassword(text).password !== null)
@@ -61,7 +66,7 @@ export function checkDatabaseUrl(args: Args, io: Io): void {
     );
 
   try {
-    parseConnectionUrl(resolveFiles(text, (path) => `${io.cwd}/${path}`));
+    parseConnectionUrl(resolveFiles(text, (path) => `${context.cwd}/${path}`));
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     throw new OutboxError(error.kind, `${from}: ${error.message}`, error.hint);

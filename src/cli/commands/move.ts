@@ -6,8 +6,8 @@ import { defineCommand } from "citty";
 import {
   type DatabaseLocation,
   databaseOf,
+  namedDatabase,
   type Source,
-  sourceNamed,
 } from "../../app/database/databases.ts";
 import { parseFilter, selectionIn } from "../../app/messages/filters.ts";
 import { holdsLostByMove } from "../../app/operator/holds.ts";
@@ -30,7 +30,7 @@ import type { Moved, StaysBecause } from "../../store/move.ts";
 import type { Store } from "../../store/store.ts";
 import type { Selection } from "../../store/view.ts";
 import { type Args, withSource } from "../args/args.ts";
-import { contextOf } from "../args/context.ts";
+import { checkGivenUrl, contextOf } from "../args/context.ts";
 import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { scopeCommand } from "../screens/holds.ts";
@@ -67,7 +67,7 @@ export default defineCommand<Arguments>({
   },
   args: {
     ...IDS_OR_FILTERS,
-    into: valueFlag("SOURCE", "Target source, as named in the settings"),
+    into: valueFlag("SOURCE", "Target source; default means $OUTBOX_DB if that is set"),
     ...DRY_RUN,
     ...JSON_FLAG,
   },
@@ -100,8 +100,13 @@ async function run(given: Args, io: Io): Promise<number> {
   if (wrong !== undefined)
     throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "omit --status");
 
-  const { settings } = await lenientSettings(context);
-  const target = sourceNamed(context, settings, name);
+  // `--db` and `--source` name only the origin, so `default` is what a runner without them reads.
+  const withoutFlags = { ...context, db: undefined, source: undefined };
+  if (name === "default") checkGivenUrl(withoutFlags);
+  const isInVariable = name === "default" && namedDatabase(withoutFlags) !== null;
+  const { settings } = await lenientSettings(context, isInVariable ? [null] : [null, name]);
+  const target = { ...databaseOf(withoutFlags, settings, isInVariable ? null : name), name };
+
   const open = (
     database: DatabaseLocation,
     work: (store: Store) => Promise<number>,

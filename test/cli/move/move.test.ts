@@ -76,6 +76,60 @@ rareTest.concurrent("a move and its dry run name a kind that the target reserves
   await move("2 --dry-run", /^$/);
 });
 
+rareTest.concurrent.each([
+  "shop:1",
+  "--all --source shop",
+  "1 --db shop.db",
+  "--all --db shop.db",
+  "--all --source default",
+])("move %s --into default moves into $OUTBOX_DB", async (origin) => {
+  using place = await shop();
+  await place.enqueue({});
+  const env = { OUTBOX_DB: place.file("own.db") };
+  await place.runLine("enqueue --kind k --to d", { env });
+
+  const moved = await place.runLine(`move ${origin} --into default`, { env });
+  expect(moved).toBe("1 message moved to default");
+  expect(await refs(place, "--db", "own.db")).toHaveLength(2);
+});
+
+rareTest.concurrent("--db names only the origin, and $OUTBOX_DB no other target", async () => {
+  using place = await shop();
+  await place.enqueue({});
+  await place.runLine("move 1 --db shop.db --into default");
+  expect(place.rows()).toHaveLength(2);
+
+  await place.runLine("move 1 --into shop", { env: { OUTBOX_DB: place.file("blog.db") } });
+  expect(await refs(place, "--source", "shop")).toHaveLength(1);
+});
+
+rareTest.concurrent("a move from $OUTBOX_DB into default is refused", async () => {
+  using place = await shop();
+  await place.enqueue({});
+  const env = { OUTBOX_DB: place.file("shop.db") };
+  const [{ id }] = await place.jsonInProcess(["ls", "--source", "shop"]);
+  for (const which of ["--all", "1", id])
+    expect(await place.runLine(`move ${which} --into default`, { env, code: 2 })).toMatch(
+      /already in default.*OUTBOX_DB.*--db/,
+    );
+});
+
+rareTest.concurrent("--db does not hide that default is malformed or unknown", async () => {
+  using place = await shop();
+  await place.enqueue({});
+  const move = "move --all --db shop.db --into default";
+  const malformed = { OUTBOX_DB: "postgres://me:SECRET@127.0.0.1:port/db" };
+  const refusal = await place.runLine(move, { env: malformed, code: 2 });
+  expect(refusal).toContain("OUTBOX_DB");
+  expect(refusal).not.toContain("SECRET");
+
+  place.settings({ database: 7 });
+  await place.runLine(move, { code: 78 });
+  await place.runLine(move, { env: { OUTBOX_DB: place.file("blog.db") } });
+  place.settings({});
+  expect(await refs(place, "--db", "blog.db")).toHaveLength(2);
+});
+
 rareTest.each([
   [["move", "1"], /requires --into/],
   [["move", "1", "--into", "shp"], /source "shp".* shop\?/],

@@ -17,8 +17,11 @@ export interface Recurrence {
 }
 /** @param local the machine's zone */
 export declare function recurrenceOf(timing: ScheduleTiming, local: Zone): Recurrence;
-/** Turns `monday` into `mon`, because Croner knows only short names. Timings are stored so too. */
-export declare function withShortNames(cron: string): string;
+/**
+ * Rewrites what Croner does not accept: `monday` becomes `mon`, and the minutes `0/5` become
+ * `0-59/5`. Timings are stored in this form, so that older releases can read them.
+ */
+export declare function standardCron(cron: string): string;
 /** @throws OutboxError `data` unless the expression is valid and fires */
 export declare function checkCron(cron: string): string;
 /** @throws OutboxError `data` unless this names a time zone */

@@ -6,7 +6,7 @@ export declare const SCHEDULE_NAME: RegExp;
 export declare const BAD_NAME = "is not a valid name; use up to 64 letters, digits, '_', '-' and '.'";
 export declare const MAX_SCHEDULES = 1000;
 export declare const EVERY_MS: {
-    readonly min: 1000;
+    readonly min: number;
     readonly max: number;
 };
 /** A schedule as the settings or a program give it. Durations are in milliseconds. */

@@ -67,7 +67,7 @@ export default defineCommand<Arguments>({
   },
   args: {
     ...IDS_OR_FILTERS,
-    into: valueFlag("SOURCE", "Target source; default means $OUTBOX_DB if that is set"),
+    into: valueFlag("SOURCE", 'Target source; "default" is $OUTBOX_DB if that is set'),
     ...DRY_RUN,
     ...JSON_FLAG,
   },

@@ -50,8 +50,11 @@ test.each([
   [`migrate --grant ${stranger} look`, ""],
 ])("%s is for: %s", async (line, allowed) => {
   for (const [right, role] of Object.entries({ nothing: stranger, ...roles })) {
-    const env = place.env({ OUTBOX_DB: asUser(role, schema.address) });
-    const { code, stdout, stderr } = await inProcess(line.split(" "), {
+    // The variable would also be the target of the move.
+    const isMove = line.startsWith("move");
+    const env = place.env(isMove ? {} : { OUTBOX_DB: asUser(role, schema.address) });
+    const args = [...line.split(" "), ...(isMove ? as(role) : [])];
+    const { code, stdout, stderr } = await inProcess(args, {
       cwd: place.home,
       env,
       stdin: BATCH,

@@ -10,7 +10,7 @@ import { firstLine } from "./text.ts";
 
 const DAY_S = 86_400;
 
-export const NO_DEAD_LETTER = "Each is replaced before its last attempt, so none is dead-lettered.";
+export const NO_DEAD_LETTER = "They replace each other, so there may never be a dead letter.";
 
 /** @example "messages of schedule sync have been failing for 1h31m" */
 export function failingText({ message, failing_s }: FailingSeries): string {

@@ -7,7 +7,7 @@ import { circuitName } from "../core/circuit_key.ts";
 import type { Zone } from "../core/clock.ts";
 import { type Deliverer, hasNeverRun, usesCron } from "./deliverer.ts";
 import { shortDuration } from "../core/duration.ts";
-import { commandIn, type Naming, refOf } from "../core/ref.ts";
+import { type Naming, refOf } from "../core/ref.ts";
 import {
   endHold,
   inShell,
@@ -157,11 +157,6 @@ export function editSettings({ configFlag }: Pick<View, "configFlag">): Fix {
 export interface BlockingHold extends PlacedHold {
   readonly created_at: number;
   readonly ends_at: number | null;
-  readonly note: string | null;
-  /**
-   * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
-   */
-  readonly moving_to: string | null;
 }
 
 export function heldBy(hold: BlockingHold, view: View): Cause {
@@ -187,13 +182,13 @@ export function heldBy(hold: BlockingHold, view: View): Cause {
 }
 
 /** For messages that an interrupted `outbox move` began to move to another source. */
-function onItsWay({ note, created_at }: BlockingHold, view: View): Cause {
-  const goOn = commandIn(`move --into ${quoted(note ?? "")}`, view.naming);
+function onItsWay(hold: BlockingHold, view: View): Cause {
+  const { note, created_at } = hold;
   return cause({
     is: "moving",
     tone: "blocked",
     why: `unfinished move to source ${note}, started ${lasting(created_at, view)} ago`,
-    fixes: [inShell("Finish the move", goOn)],
+    fixes: [endHold(hold, view.naming)],
   });
 }
 

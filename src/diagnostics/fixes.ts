@@ -72,10 +72,18 @@ export interface PlacedHold {
   readonly kind: string | null;
   readonly ordering_key: string | null;
   readonly actor: string;
+  readonly note: string | null;
+  /**
+   * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
+   */
+  readonly moving_to: string | null;
 }
 
 /** Returns the fix that ends a hold. For an application's hold, the command needs `--force`. */
 export function endHold(hold: PlacedHold, naming: Naming): Fix {
+  if (hold.moving_to !== null)
+    return inShell("Finish the move", commandIn(`move --into ${quoted(hold.note ?? "")}`, naming));
+
   const flags = { to: hold.deliver_to, kind: hold.kind, "ordering-key": hold.ordering_key };
   const given = Object.entries(flags).filter((flag): flag is [string, string] => flag[1] !== null);
   const isOfAll = given.length === 0;

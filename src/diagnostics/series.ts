@@ -14,7 +14,7 @@ export function seriesProblems({ count, longest }: FailingSeriesList, view: View
       weight: "messages",
       why: capitalized(failingText(series)) + others,
       errorOrNote: series.message.last_error,
-      whatNext: `${NO_DEAD_LETTER} The newest keeps retrying.`,
+      whatNext: NO_DEAD_LETTER,
       fixes: [showMessage(series.message, view)],
     }),
   );

@@ -209,7 +209,9 @@ function fixesForAll(
 ): readonly Fix[] {
   const { sort, first, fixes = [] } = alike[0] ?? {};
   if (sort === "held")
-    return [byFilter("Resume all", "resume", { all: "", force: "" }, view.naming, "End all holds")];
+    return [
+      byFilter("End every hold", "resume", { all: "", force: "" }, view.naming, "End all holds"),
+    ];
 
   const own = alike.flatMap(({ failures = [] }) => failures);
   const isBehindCircuit = sort === "circuit" || (sort === "rate limited" && own.length > 0);

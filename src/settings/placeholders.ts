@@ -63,6 +63,11 @@ function usesUnsetVariable(script: string, name: string): boolean {
   const use = `\${${name}}`;
   if (!script.includes(use)) return false;
 
+  // A parameter of a JavaScript function is set in the statement that uses it.
+  const list = `\\([^()$]*\\b${name}\\b[^()$]*\\)`;
+  const parameter = new RegExp(`(?:\\b${name}|${list})\\s*=>|\\bfunction\\b[\\s\\w]*${list}`);
+  if (parameter.test(script)) return false;
+
   const assignment = new RegExp(`(?:^|[\\s({$])${name}\\s*[:+]?=`);
   const binding = new RegExp(`\\b(?:${BINDING_WORDS.join("|")})\\s.*\\b${name}\\b`);
   const others = script.split(/[;\n]|&&|\|\|/).filter((statement) => !statement.includes(use));
@@ -70,7 +75,17 @@ function usesUnsetVariable(script: string, name: string): boolean {
 }
 
 /** The words of shells and of JavaScript that set the variables which follow them. */
-const BINDING_WORDS = ["read", "for", "mapfile", "readarray", "printf -v", "const", "let", "var"];
+const BINDING_WORDS = [
+  "read",
+  "for",
+  "mapfile",
+  "readarray",
+  "printf -v",
+  "eval",
+  "const",
+  "let",
+  "var",
+];
 
 /** Braces after `$` belong to a script, as in `echo "${title}"`. */
 function placeholderIn(text: string): string | undefined {

@@ -284,7 +284,7 @@ async function applyPart(
     if (operation.only === "circuit" && resumed.wasRateLimited !== true)
       say(`the circuit breaker ${isDone ? `for ${resumed.circuit} was reset` : "is not open"}`);
     else if (isDone) for (const what of resumedParts(resumed)) say(`${what} ended`);
-    else say(notHeldText(operation.scope, resumed.left.length > 0, naming));
+    else say(notHeldText(operation.scope, resumed.left, naming));
     return isDone;
   }
 

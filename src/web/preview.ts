@@ -5,12 +5,13 @@ import {
   refusalLines,
   refusalOf,
   resumedParts,
+  scopeText,
   runningText,
   skippedLines,
   supersededText,
   unfinishedText,
 } from "../app/operator/operation_text.ts";
-import type { MessageChange, Operation } from "../app/operator/operations.ts";
+import type { MessageChange, Operation, ResumeOperation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
 import { shortDuration } from "../core/duration.ts";
 import type { Dispatch } from "../core/dispatch.ts";
@@ -21,7 +22,7 @@ import { parseOrText } from "../core/json.ts";
 import { alertStateOf } from "../core/overdue_alert.ts";
 import { escapeControls } from "../core/text.ts";
 import { erasesOwner } from "../store/batches.ts";
-import { countRefused, countSkipped } from "../store/operations.ts";
+import { countRefused, countSkipped, isEverything } from "../store/operations.ts";
 import type { Preview } from "./change_shapes.ts";
 import { whyNoChange } from "./no_change.ts";
 
@@ -147,9 +148,17 @@ function detailsOf(operation: Operation): readonly string[] {
     return ["Circuit breakers and rate limit pauses that block these messages are reset."];
   if ("filter" in operation && erasesOwner(operation, operation.filter))
     return ["Waiting messages are deleted too."];
+  if (operation.verb === "resume" && operation.only === "hold") return [endedHoldText(operation)];
   if (operation.verb !== "hold") return [];
   const { forS } = operation;
   return [`The hold lasts ${forS === null ? "until you end it" : shortDuration(forS * 1_000)}.`];
+}
+
+/** The button of a destination can stand for a wider hold, or for that of an application. */
+function endedHoldText({ scope, owner, force }: ResumeOperation): string {
+  const which = force && isEverything(scope) ? "every hold" : `the hold on ${scopeText(scope)}`;
+  const whose = force ? "an operator or an application" : `an ${owner ?? "operator"}`;
+  return escapeControls(`This ends ${which} that ${whose} has placed.`);
 }
 
 /** How many messages would change. For a hold, how many wait in its scope. */

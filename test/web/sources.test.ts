@@ -81,6 +81,9 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
     // No command ends the library's hold without the operator's.
     expect(preview).toMatchObject({
       title: "1 hold will end",
+      what: expect.stringContaining(
+        `messages to me that an ${command ? "operator" : "application"}`,
+      ),
       command: command && `outbox resume --to me ${command}`,
     });
 

@@ -83,11 +83,6 @@ export declare function editSettings({ configFlag }: Pick<View, "configFlag">): 
 export interface BlockingHold extends PlacedHold {
     readonly created_at: number;
     readonly ends_at: number | null;
-    readonly note: string | null;
-    /**
-     * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
-     */
-    readonly moving_to: string | null;
 }
 export declare function heldBy(hold: BlockingHold, view: View): Cause;
 /**

@@ -44,6 +44,11 @@ export interface PlacedHold {
     readonly kind: string | null;
     readonly ordering_key: string | null;
     readonly actor: string;
+    readonly note: string | null;
+    /**
+     * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
+     */
+    readonly moving_to: string | null;
 }
 /** Returns the fix that ends a hold. For an application's hold, the command needs `--force`. */
 export declare function endHold(hold: PlacedHold, naming: Naming): Fix;

@@ -23,6 +23,7 @@ export const MOST_LEFT_NAMED = 5;
 
 /** Names a hold that a `resume` leaves. */
 export function leftHoldText(hold: Hold, zone: Zone): string {
+  if (hold.moving_to !== null) return `the messages of a move to source ${hold.note} stay on hold`;
   return `${scopeText(scopeOfHold(hold))} stay under ${earlierHoldText(hold, zone)}`;
 }
 

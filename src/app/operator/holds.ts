@@ -79,13 +79,15 @@ export async function plannedHold(
   };
 }
 
-/** Returns the holds that keep back some messages of this scope, apart from those of a move. */
+/**
+ * Returns the holds that keep back some messages of this scope. The hold of a move has a scope that
+ * matches no name, so it is found only by the scope of all messages.
+ */
 export async function holdsOver(store: Store, scope: HoldScope): Promise<readonly Hold[]> {
   const meets = (held: string | null, wanted: string | null): boolean =>
     held === null || wanted === null || held === wanted;
   return (await currentHolds(store)).filter(
-    ({ deliver_to, kind, ordering_key, moving_to }) =>
-      moving_to === null &&
+    ({ deliver_to, kind, ordering_key }) =>
       meets(deliver_to, scope.deliverTo) &&
       meets(kind, scope.kind) &&
       meets(ordering_key, scope.orderingKey),

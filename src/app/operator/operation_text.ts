@@ -14,7 +14,7 @@ import {
   type Skip,
   SKIPS,
 } from "../../store/operations.ts";
-import type { HoldScope } from "../../store/view.ts";
+import type { Hold, HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
 import type { PlannedHold, ResumeResult } from "./holds.ts";
 import { gapOf, type MessageChange, startOf } from "./operations.ts";
@@ -308,14 +308,14 @@ export function heldText(
   return escapeControls(`${scopeText(scope)} ${dryRun ? "would be" : "are"} on hold until ${end}`);
 }
 
-/** @param hasOthers whether holds of other scopes keep back some of these messages */
-export function notHeldText(scope: HoldScope, hasOthers: boolean, naming: Naming): string {
+/** @param left the holds of other scopes that keep back some of these messages */
+export function notHeldText(scope: HoldScope, left: readonly Hold[], naming: Naming): string {
   const list = `list holds with ${commandIn("hold", naming)}`;
   if (!isEverything(scope))
     return `nothing to resume: no hold applies to exactly the ${scopeText(scope)}; ${list}`;
-  return hasOthers
+  return left.some(({ moving_to }) => moving_to === null)
     ? "nothing to resume: no hold applies to all messages; add --force to end every hold"
-    : "nothing to resume: there are no holds";
+    : "nothing to resume: there are no holds to end";
 }
 
 /** Returns what was resumed, as subjects of a sentence. */

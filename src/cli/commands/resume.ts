@@ -87,7 +87,7 @@ async function run(args: Args, io: Io): Promise<number> {
 
   const { sources, unreached, isComplete } = coverage;
   const hasFoundNothing = changed === 0 && isComplete && !left.some((it) => hasScope(it, scope));
-  if (hasFoundNothing) warn(io, notHeldText(scope, left.length > 0, sources[0].naming));
+  if (hasFoundNothing) warn(io, notHeldText(scope, left, sources[0].naming));
   if (changed === 0) printEnded("0 holds");
   printNotes(notes, io);
   if (args.on("json"))

@@ -153,7 +153,12 @@ rareTest.concurrent(
     const goOn = /move to source shop.*: outbox move --into shop\n$/;
     await place.runInProcess(["retry", "1"], { stdout: /./, stderr: goOn });
     await place.runInProcess(["hold"], { stdout: /moving to shop\n$/ });
-    await place.runInProcess(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
+    for (const flags of [[], ["--force"]])
+      await place.runInProcess(["resume", "--all", ...flags], {
+        code: 1,
+        stdout: /^0/,
+        stderr: new RegExp(`no holds.*\\n.*${goOn.source}`),
+      });
     await place.runInProcess(["cancel", "--all"], {
       code: 1,
       stdout: "1 message cancelled\n",

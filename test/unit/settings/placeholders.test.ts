@@ -59,6 +59,7 @@ test.each([
   'curl -d "text=Alert; ${text}" localhost',
   'curl "localhost?to=me&text=${text}"',
   'text="Alert: ${text}"; echo "$text"',
+  "process.argv.forEach((line) => console.log(`${text}`))",
   'context=$1; echo "${text}"',
   'read -r text_id; echo "${text}"',
   'echo "Please read this text: ${text}"',
@@ -79,6 +80,10 @@ test.each([
   ': "${text:=$1}"; echo "${text}"',
   "const text = process.argv[1]; console.log(`${text}`)",
   "const { id, body } = JSON.parse(process.argv[1]); console.log(`${body}`)",
+  'process.stdin.on("data", body => console.log(`got ${body}`))',
+  "process.argv.forEach((text, at) => console.log(`${at}: ${text}`))",
+  "function show(text) { console.log(`${text}`) }",
+  `eval "$(jq -r '@sh "text=\\(.body.text)"')"; echo "\${text}"`,
   'echo "${title} ${HOME} $text ${TEXT} ${text_id}"',
 ])("the variables of %j are the script's", (script) => {
   expect(scriptMistakes(script)).toEqual([]);

@@ -89,7 +89,7 @@ describe.each(ENGINES)("with a second source on %s", (engine) => {
 
     await web.change(preview);
     const holds = await place.home.jsonInProcess(["hold"]);
-    expect(holds.map(({ source, actor }) => `${source} ${actor.split(" ")[0]}`)).toEqual(left);
+    expect(holds.map(({ source, actor }) => [source, actor.split(" ")[0]].join(" "))).toEqual(left);
   });
 });
 

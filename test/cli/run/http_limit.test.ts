@@ -19,7 +19,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     const limits = async (): Promise<string[]> => {
       await home.runLine("run --once", { code: "any" });
       const rows = await home.jsonInProcess(["ls", "--oldest"]);
-      return rows.map((row) => `${row.kind} ${row.attempt}/${row.max_attempts}`);
+      return rows.map((row) => `${String(row.kind)} ${[row.attempt, row.max_attempts].join("/")}`);
     };
     const all = stack.move();
     return { home, limits, [Symbol.asyncDispose]: () => all.disposeAsync() };

@@ -31,8 +31,8 @@ export interface Dialect {
   /** Selects, as `value`, the texts of a parameter that is a list. */
   readonly textsIn: (name: string) => string;
   readonly anyOf: (expression: string, values: readonly string[], bind: Bind) => string;
-  /** Whether the caller may read a table. A role with privileges granted by hand may not. */
-  readonly mayRead: (table: string) => string;
+  /** Whether the caller may read a column. A role with privileges granted by hand may not. */
+  readonly mayRead: (table: string, column: string) => string;
   /** Wraps a text so that LIKE with a lowercase pattern ignores ASCII case. */
   readonly caseless: (text: string) => string;
 

@@ -98,14 +98,20 @@ export function* alertOfSeries(
   yield* beginNotice(db, topic, String(now));
 }
 
+const COLUMNS_OF_HEIRS = ["dedup_key", "dedup_released", "replaced_by", "first_due_at"];
+
 /**
  * Returns the series that have failed for too long, and have not ended. A series lasts while the
  * message that failed last is unfinished, or an unfinished message has taken its place.
+ * @returns null if the caller's role may not read that
  */
-export function* failingSeries(db: Sql, atMost: number): Work<FailingSeriesList> {
+export function* failingSeries(db: Sql, atMost: number): Work<FailingSeriesList | null> {
   const table = `${db.schema}.dispatch_failing_series`;
-  const mayRead = yield* db.get(`SELECT 1 WHERE ${db.mayRead(table)}`);
-  if (mayRead === null) return { count: 0, longest: [] };
+  const rights = [
+    db.mayRead("dispatch_failing_series", "limit_s"),
+    ...COLUMNS_OF_HEIRS.map((column) => db.mayRead("dispatch_outbox", column)),
+  ];
+  if ((yield* db.get(`SELECT 1 WHERE ${rights.join(" AND ")}`)) === null) return null;
 
   // The heir of a running first attempt inherits no due time, so that attempt speaks for it.
   const followsAttempt = `EXISTS (
@@ -117,11 +123,13 @@ export function* failingSeries(db: Sql, atMost: number): Work<FailingSeriesList>
     WHERE heir.dedup_key = f.dedup_key AND heir.dedup_released IN (0, ${RUNNER_KEY})
       AND (heir.status IN ('pending', 'delivering')) IS TRUE
       AND (coalesce(heir.first_due_at, heir.next_attempt_at) <= f.failed_at OR ${followsAttempt}))`;
+  const lasts = `(
+    SELECT latest.status IN ('pending', 'delivering') OR latest.replaced_by IS NOT NULL AND ${hasHeir}
+    FROM ${db.by(null, "dispatch_outbox latest")} WHERE latest.seq = f.last_seq)`;
   const found = yield* db.all<{ seq: number; failing_s: number; count: number }>(
-    `SELECT f.seq, f.failing_s, count(*) OVER () AS count
-     FROM (SELECT *, last_seq AS seq FROM ${table} WHERE failing_s >= limit_s) f ${db.joinMessage}
-     WHERE o.status IN ('pending', 'delivering') OR o.replaced_by IS NOT NULL AND ${hasHeir}
-     ORDER BY f.failing_s DESC, f.seq LIMIT ${Math.max(1, atMost)}`,
+    `SELECT f.last_seq AS seq, f.failing_s, count(*) OVER () AS count
+     FROM ${table} f WHERE f.failing_s >= f.limit_s AND ${lasts}
+     ORDER BY f.failing_s DESC, f.last_seq LIMIT ${Math.max(1, atMost)}`,
   );
 
   const longest = [];

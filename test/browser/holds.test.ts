@@ -46,11 +46,11 @@ describe.each(sample(1, ENGINES))("on %s", (engine) => {
   });
 
   test.each([
-    ["the list", ANN, "main"],
-    ["the table of destinations", "", ".destinations"],
-    ["the problems", "", ".other-items"],
-    ["a message", "?id=shop:1", "main"],
-  ])("End hold in %s ends what Hold has placed in two sources", async (_, query, within) => {
+    ["the list", ANN, "main", "shop"],
+    ["the table of destinations", "", ".destinations", "shop"],
+    ["the problems", "", ".other-items", "shop"],
+    ["a message", "?id=shop:1", "main", "default"],
+  ])("End hold in %s ends the hold beside it", async (_, query, within, left) => {
     await using shown = await office(browser, engine, { hasShop: true });
     const { tab, home } = shown;
     await shown.open(ANN);
@@ -61,23 +61,9 @@ describe.each(sample(1, ENGINES))("on %s", (engine) => {
     await shown.open(query);
     if (within === ".other-items") await tab.showOtherItems();
     await tab.click(/^(End hold|Resume)/, within);
-    await tab.shows("2 holds will end", "dialog h2");
+    await tab.shows("1 hold will end", "dialog h2");
     await tab.confirm();
-    expect([await holdsIn(home), await holdsIn(home, "shop")]).toEqual([[], []]);
-  });
-
-  test.each([
-    ["has another note", "incident", ANN],
-    ["the list leaves out", "lunch", `${ANN}&source=default`],
-  ])("End hold keeps the hold of a source that %s", async (_, note, query) => {
-    await using shown = await office(browser, engine, { hasShop: true });
-    const { tab, home } = shown;
-    await home.runLine("hold --to ann --note lunch --source default");
-    await home.runLine(`hold --to ann --note ${note} --source shop`);
-    await shown.open(query);
-    await tab.ask(/^End hold/);
-    await tab.confirm();
-    expect([await holdsIn(home), await holdsIn(home, "shop")]).toMatchObject([[], [{ note }]]);
+    expect(await home.jsonInProcess(["hold"])).toMatchObject([{ source: left }]);
   });
 
   test("times in sentences are in the browser's zone, and schedules keep theirs", async () => {

@@ -52,14 +52,27 @@ describe.each(sample(1, ENGINES))("with a second source on %s", (engine) => {
     await place.holdByLibrary("shop");
     await using shown = await show(place.home, `${LIST}&to=me`);
     const { tab } = shown;
-    await tab.ask(/^(Hold|Change hold)/);
-    await tab.shows(/In shop: .*by library/, "dialog");
+    await tab.ask(/^Hold/);
     await tab.confirm();
     await tab.shows("default: On hold");
     await tab.ask(/^End hold/);
     await tab.confirm();
     expect(await place.holdsIn("default")).toEqual([]);
-    expect(await place.holdsIn("shop")).toMatchObject([{ actor: "library" }]);
+    expect(await place.holdsIn("shop")).toMatchObject([{ actor: "library" }, {}]);
+  });
+
+  test("End hold beside the library's hold leaves the operator's two", async () => {
+    await using place = await twoSources(engine);
+    await place.holdByLibrary("default");
+    await place.home.runLine("hold --to me --note lunch");
+    await using shown = await show(place.home, `${LIST}&to=me`);
+    const { tab } = shown;
+    // The library's hold is the oldest, and so comes first.
+    await tab.ask(/^End hold/);
+    await tab.shows(/that an application has placed.*\(lunch\)/s, "dialog");
+    await tab.confirm();
+    for (const source of ["default", "shop"])
+      expect(await place.holdsIn(source)).toMatchObject([{ note: "lunch" }]);
   });
 });
 

@@ -61,7 +61,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
     expect(beginMove()).toBeGreaterThan(0);
     await place.run(MOVE, { stdout: /^[1-9]\d* messages? moved to shop\n$/ });
   }
-  await place.runInProcess(["resume", "--all"], { stdout: /./ });
+  await place.runInProcess(["resume", "--all", "--force"], { stdout: /./ });
   await until(() => place.lines("log").length >= CUTS.length * EACH + 2);
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);

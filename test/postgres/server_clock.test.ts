@@ -67,7 +67,7 @@ test.each([3_600, -3_600])(
     ]);
     await shows("move --since 15m --before 5m --into own --dry-run", "^3 messages");
     await shows("purge --status dead_letter --since 15m --before 5m", "^1 message");
-    await host.runLine("resume --all");
+    await host.runLine("resume --all --force");
     await host.runLine("run --once");
     await shows("status --source default", "due in 10m");
 

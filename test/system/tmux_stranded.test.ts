@@ -87,7 +87,7 @@ describe.each(sample(1, ["sqlite", "postgres"]))("on %s", (engine) => {
     desk.sendNow();
     desk.run("outbox hold --kind revival_ping");
     await desk.tickAfter(1_000);
-    desk.run("outbox resume --all");
+    desk.run("outbox resume --kind revival_ping");
     await desk.tickAfter(800);
     expect(desk.alerts()).toEqual([]);
     // The clock of a server does not move, so there the attempt is overdue.

@@ -62,7 +62,7 @@ test.each([
   [["purge", "1"]],
   [["status"]],
   [["hold", "--to", "d"]],
-  [["resume", "--all"]],
+  [["resume", "--all", "--force"]],
 ])("%p is watched while foreign SQL code can run", async (args) => {
   using place = await trapped();
   const token = place.row(1).ack_token ?? "";

@@ -246,7 +246,7 @@ export const SCENARIOS: readonly Scenario[] = [
       ids: await enqueued(site, 2),
       args: ["hold", "--to", "seat-1"],
       holds: heldOnce,
-      fix: ["resume", "--all"],
+      fix: ["resume", "--all", "--force"],
     }),
   },
   {
@@ -258,7 +258,7 @@ export const SCENARIOS: readonly Scenario[] = [
         ids,
         args: ["resume", "--to", "seat-1"],
         holds: heldOnce,
-        fix: ["resume", "--all"],
+        fix: ["resume", "--all", "--force"],
       };
     },
   },

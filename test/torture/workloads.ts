@@ -144,7 +144,7 @@ export const WORKLOADS: readonly Workload[] = [
         { args: ["cancel", ids[4] ?? ""] },
         { args: ["hold", "--to", "seat-1"] },
         { args: ["run", "--once"] },
-        { args: ["resume", "--all"] },
+        { args: ["resume", "--all", "--force"] },
         { args: ["purge", ids[1] ?? ""] },
         { args: ["run", "--once"] },
         { args: ["run", "--once"], aheadS: 40 * 86_400 }, // sweeps

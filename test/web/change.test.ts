@@ -148,9 +148,9 @@ test("refusals are reported before and after", async () => {
 
 test.each([
   ["verb=purge&id=1", "outbox retry 1"],
-  ["verb=resume&all", "outbox hold --to other"],
+  ["verb=resume&all&force", "outbox hold --to other"],
   ["verb=retry&id=1", "outbox retry 1; outbox run --once"],
-  ["verb=resume&all", "outbox resume --all; outbox hold --to other"],
+  ["verb=resume&all&force", "outbox resume --all --force; outbox hold --to other"],
   ["verb=seen", "outbox retry 1; outbox run --once"],
 ])("%s does nothing after %s", async (query, meanwhile) => {
   using host = prepared().settings({ dispatch: DISPATCH });

@@ -95,7 +95,7 @@ const METRICS: readonly Metric[] = [
     name: "outbox_failing_series",
     type: "gauge",
     help: "Number of schedules and jobs whose messages replace each other and keep failing.",
-    samples: ({ failingSeries }) => [["", {}, failingSeries]],
+    samples: ({ failingSeries }) => (failingSeries === null ? [] : [["", {}, failingSeries]]),
   },
   {
     name: "outbox_circuit_open",

@@ -13,8 +13,8 @@ export interface SourceMetrics {
   readonly lagByKind: readonly (readonly [kind: string, lag: Lag])[];
   /** The circuits that have been open longest. `metrics.open_circuits` counts all of them. */
   readonly circuits: readonly ShownCircuit[];
-  /** How many series have failed for too long. */
-  readonly failingSeries: number;
+  /** How many series have failed for too long; null if this role cannot tell. */
+  readonly failingSeries: number | null;
   /** The kinds that the program has declared, which the database may not have seen yet. */
   readonly declaredKinds?: readonly string[];
 }
@@ -56,7 +56,7 @@ export async function metricsIn(
     metrics,
     lagByKind: byKind(await store.lagCounters()),
     circuits: metrics.open_circuits === 0 ? [] : byShownName(await store.circuits(MOST_CIRCUITS)),
-    failingSeries: (await store.failingSeries(0)).count,
+    failingSeries: (await store.failingSeries(0))?.count ?? null,
   };
 }
 

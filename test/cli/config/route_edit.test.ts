@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
 import { loadSettings } from "../../../src/settings/mistakes.ts";
 import { RECIPES } from "../../../src/settings/recipes.ts";
+import { deliveryLimitOf } from "../../../src/settings/settings.ts";
 import { hasExampleRoute, skeleton } from "../../../src/settings/skeleton.ts";
 import { initSettings } from "../../compatibility/init_settings.ts";
 import { sampleOf } from "../../recipes/services.ts";
@@ -75,7 +76,8 @@ rareTest.each(CASES)("$name, $layout", async ({ text: plain, layout }) => {
   );
   await connect(home, "ntfy");
   const { dispatch, defaults } = settingsOf(home);
-  expect(dispatch).toMatchObject({ pace: 5_000, catch_up: true, default: { max_attempts: 149 } });
+  expect(dispatch).toMatchObject({ pace: 5_000, catch_up: true });
+  expect(deliveryLimitOf(dispatch.default).maxAttempts).toBe(149);
   expect(defaults).toEqual({ kind: "note", to: "me" });
 
   for (const { name } of RECIPES) await connect(home, name, `--kind ${name}`);
@@ -215,7 +217,7 @@ describe("limits and retries", () => {
     expect(Object.keys(written(home))).toEqual(["http", "routes"]);
     await connect(home, "discord", "--kind k");
     expect(Object.keys(written(home))).toEqual(["http", "routes"]);
-    expect(written(home).routes).toMatchObject({ own: OWN, k: { retry_for: "3d" } });
+    expect(written(home).routes).toEqual({ own: OWN, k: { http: expect.anything() } });
   });
 
   rareTest("a stricter limit stays, and a looser one goes to the route that used it", async () => {

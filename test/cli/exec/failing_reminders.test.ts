@@ -59,5 +59,6 @@ rareTest.each([
   expect(await home.listField("reason_code")).toEqual(["dispatch.pending.retry_backoff"]);
   expect(await schema.db.value(`SELECT count(*)::int FROM ${SERIES}`)).toBe(kept);
   const metrics = await home.runLine(`status --prometheus - --db ${asUser(role, schema.address)}`);
-  expect(metrics).toMatch(/^outbox_failing_series\S* 0$/m);
+  expect(metrics).toMatch(/^outbox_source_up\S* 1$/m);
+  expect(metrics.includes("outbox_failing_series")).toBe(kept === 1);
 });

@@ -248,7 +248,7 @@ describe.each([...ENGINES])("%s", (engine) => {
         await host.home.runLine(`hold --ordering-key k${later}`);
       host.configure({ mail: WORKING });
       await host.cron(0);
-      await host.home.runLine("resume --all");
+      await host.home.runLine("resume --all --force");
 
       host.configure({ mail: MISSING });
       expect(await host.cron(40 * MINUTE)).toBe(0);

@@ -112,7 +112,7 @@ export class Desk extends Workstation {
   context(): Context {
     const io = ioIn({ cwd: this.home, env: this.env() });
     const allowed = { allowSharedDir: false, allowNetworkFs: false };
-    return { ...io, ...allowed, clock: this.clock, actor: "web", warn: () => undefined };
+    return { ...io, ...allowed, clock: this.clock, actor: "web uid 0", warn: () => undefined };
   }
 
   /** Presses a button of the dashboard and confirms it. Returns the dialog's title and the result. */

@@ -153,7 +153,7 @@ forEachEngine((open, engine) => {
     expect(commandsIn(await desk.status(1))).toEqual([
       "retry --status dead_letter --since 1d",
       "retry 3 --expires-in 1d",
-      "resume --to held",
+      "resume --to held --force",
     ]);
   });
 

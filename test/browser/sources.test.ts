@@ -67,8 +67,9 @@ describe.each(sample(1, ENGINES))("with a second source on %s", (engine) => {
     await place.home.runLine("hold --to me --note lunch");
     await using shown = await show(place.home, `${LIST}&to=me`);
     const { tab } = shown;
-    // The library's hold is the oldest, and so comes first.
-    await tab.ask(/^End hold/);
+    // The library's hold is the oldest, and so comes first. Its dialog has no command.
+    await tab.loaded();
+    await tab.click(/^End hold/);
     await tab.shows(/that an application has placed.*\(lunch\)/s, "dialog");
     await tab.confirm();
     for (const source of ["default", "shop"])

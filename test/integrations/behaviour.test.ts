@@ -24,6 +24,7 @@ test.each([
   "webhook_outages",
   "tenant",
   "attempts",
+  "own_holds",
   "secrets",
   "kind_expiry",
   "cancel_by_key",

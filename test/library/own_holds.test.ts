@@ -1,4 +1,4 @@
-/** The library's `hold` and `resume` touch only the application's hold of exactly that filter. */
+/** `hold` and `resume` touch only the application's hold of that filter. This runs on Node too. */
 import { describe, expect } from "bun:test";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { ordinaryIf } from "../support/matrix.ts";

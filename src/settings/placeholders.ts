@@ -6,6 +6,7 @@ import {
   placeholderOf,
 } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
+import { setsVariable } from "./script_variables.ts";
 import type { Path } from "./settings.ts";
 import { excerpt, settingName } from "./validators.ts";
 
@@ -26,7 +27,9 @@ export function unknownPlaceholder(braced: string): string {
 /** Returns everything in a command that looks like a placeholder but would not be replaced. */
 export function commandMistakes(template: readonly string[], path: Path): PlaceholderMistake[] {
   return template.flatMap((element, index) => {
-    const problem = index === 0 ? programProblem(element) : argumentProblem(element);
+    const previous = template[index - 1];
+    const problem =
+      previous === undefined ? programProblem(element) : argumentProblem(element, previous);
     return problem === null ? [] : mistakeAt([...path, index], problem);
   });
 }
@@ -38,7 +41,7 @@ function programProblem(program: string): string | null {
     : null;
 }
 
-function argumentProblem(argument: string): string | null {
+function argumentProblem(argument: string, previous: string): string | null {
   if (placeholderOf(argument) !== null) return null;
   if (BRACED_WORD.test(argument)) return unknownPlaceholder(argument);
 
@@ -47,45 +50,15 @@ function argumentProblem(argument: string): string | null {
     return `has ${inner} inside a longer text, where it is not replaced; make it a separate argument`;
 
   // The command would succeed, and deliver nothing of the message.
-  const unset = CARRIES_MESSAGE.find((name) => usesUnsetVariable(argument, name));
+  const unset = CARRIES_MESSAGE.find(
+    (name) => argument.includes(`\${${name}}`) && !setsVariable(argument, name, previous),
+  );
   if (unset === undefined) return null;
   return (
     `has \${${unset}}, which is not a placeholder; pass {${unset}} as a separate argument, ` +
-    `or write $${unset} for a variable that is set elsewhere`
+    "or rename the script's own variable"
   );
 }
-
-/**
- * Whether a script uses `${name}` without setting it. A statement that uses the variable does not
- * count as setting it, because `curl -d text=${text}` only looks like an assignment.
- */
-function usesUnsetVariable(script: string, name: string): boolean {
-  const use = `\${${name}}`;
-  if (!script.includes(use)) return false;
-
-  // A parameter of a JavaScript function is set in the statement that uses it.
-  const list = `\\([^()$]*\\b${name}\\b[^()$]*\\)`;
-  const parameter = new RegExp(`(?:\\b${name}|${list})\\s*=>|\\bfunction\\b[\\s\\w]*${list}`);
-  if (parameter.test(script)) return false;
-
-  const assignment = new RegExp(`(?:^|[\\s({$])${name}\\s*[:+]?=`);
-  const binding = new RegExp(`\\b(?:${BINDING_WORDS.join("|")})\\s.*\\b${name}\\b`);
-  const others = script.split(/[;\n]|&&|\|\|/).filter((statement) => !statement.includes(use));
-  return !others.some((statement) => assignment.test(statement) || binding.test(statement));
-}
-
-/** The words of shells and of JavaScript that set the variables which follow them. */
-const BINDING_WORDS = [
-  "read",
-  "for",
-  "mapfile",
-  "readarray",
-  "printf -v",
-  "eval",
-  "const",
-  "let",
-  "var",
-];
 
 /** Braces after `$` belong to a script, as in `echo "${title}"`. */
 function placeholderIn(text: string): string | undefined {

@@ -46,7 +46,7 @@ const scriptMistakes = (script: string): string[] =>
 
 test.each(["text", "body", "payload"])("${%s} is a mistake, because it sends nothing", (name) => {
   expect(scriptMistakes(`echo "SECRET: \${${name}}"`)).toEqual([
-    `dispatch.notify_template[2] has \${${name}}, which is not a placeholder; pass {${name}} as a separate argument, or write $${name} for a variable that is set elsewhere`,
+    `dispatch.notify_template[2] has \${${name}}, which is not a placeholder; pass {${name}} as a separate argument, or rename the script's own variable`,
   ]);
 });
 
@@ -64,6 +64,9 @@ test.each([
   'read -r text_id; echo "${text}"',
   'echo "Please read this text: ${text}"',
   'text=$1; echo "${text} ${body}"',
+  'curl localhost \\\n  -d text=Alert \\\n  -d "details=${text}"',
+  'const text = "${text}"; send({ text })',
+  'my $text = "${text}"; print $text',
 ])("%j does not set the variable that it sends", (script) => {
   expect(scriptMistakes(script)).toEqual([expect.stringContaining("is not a placeholder")]);
 });
@@ -84,9 +87,36 @@ test.each([
   "process.argv.forEach((text, at) => console.log(`${at}: ${text}`))",
   "function show(text) { console.log(`${text}`) }",
   `eval "$(jq -r '@sh "text=\\(.body.text)"')"; echo "\${text}"`,
+  "const {\n  kind,\n  body: { text },\n} = JSON.parse(input);\nconsole.log(`${text}`);",
+  "for await (const text of process.stdin) console.log(`${text}`)",
+  "const mail = { send(text) { console.log(`${text}`) } }",
+  'my ($text, $to) = @ARGV; print "${text}_$to"',
+  'for my $text (@ARGV) { print "${text}" }',
+  'while (my $text = <STDIN>) { print "${text}" }',
+  'case $1 in *)text=$(cat);; esac; echo "${text}"',
+  'read -r \\\n  text; echo "${text}"',
+  `echo '\${text}' | text="$1" envsubst`,
+  'text=Alert; echo "${text}"',
   'echo "${title} ${HOME} $text ${TEXT} ${text_id}"',
 ])("the variables of %j are the script's", (script) => {
   expect(scriptMistakes(script)).toEqual([]);
+});
+
+test.each(["text=Job failed\n${text}", "text=Alert; ${text}"])(
+  "the field %j of a form sets no variable",
+  (field) => {
+    expect(commandMistakes(JSON.stringify(["curl", "-d", field, "localhost"]))).toEqual([
+      expect.stringContaining("is not a placeholder"),
+    ]);
+  },
+);
+
+test.each([
+  ["ssh", "pager", 'text=$(cat); echo "${text}"'],
+  ["bash", "-ec", 'text=Alert; echo "${text}"'],
+  ["node", "--eval", "text=process.argv[1]; console.log(`${text}`)"],
+])("%s %s takes a script that begins like the field of a form", (...command) => {
+  expect(commandMistakes(JSON.stringify(command))).toEqual([]);
 });
 
 test("a script may have braces of its own", () => {

@@ -36,7 +36,7 @@ export interface Series extends SeriesId {
   /** The messages that failed first and last. */
   readonly first_seq: number;
   readonly last_seq: number | null;
-  /** For how many seconds the series had been failing at `failed_at`. */
+  /** For how many seconds the series had been failing at `failed_at`, without long gaps. */
   readonly failing_s: number;
   /** When it last failed, in epoch seconds. */
   readonly failed_at: number;
@@ -152,8 +152,11 @@ export function afterFailure(
   };
 }
 
-/** Returns 1 on the first day that a series has failed for too long, and so on. Before, it is 0. */
-export function daysTooLong(series: Series | null): number {
-  if (series?.limit_s == null || series.failing_s < series.limit_s) return 0;
-  return 1 + Math.floor((series.failing_s - series.limit_s) / DAY_S);
+export function isTooLong(series: Series | null): series is Series {
+  return series?.limit_s != null && series.failing_s >= series.limit_s;
+}
+
+/** Returns the number of the day in UTC. A series is reported once on each day that it fails. */
+export function dayOf(epochS: number): number {
+  return Math.floor(epochS / DAY_S);
 }

@@ -5,16 +5,19 @@ import { shortDuration } from "./duration.ts";
 import { causeLine } from "./format.ts";
 import { commandIn, refOf } from "./ref.ts";
 import { type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
-import { type FailingSeries, seriesName } from "./series.ts";
+import { dayOf, type FailingSeries, seriesName } from "./series.ts";
 import { firstLine } from "./text.ts";
-
-const DAY_S = 86_400;
 
 export const NO_DEAD_LETTER = "They replace each other, so there may never be a dead letter.";
 
-/** @example "messages of schedule sync have been failing for 1h31m" */
+/** @example "messages of schedule sync have been failing for at least 1h31m" */
 export function failingText({ message, failing_s }: FailingSeries): string {
-  return `${seriesName(message)} have been failing for ${shortDuration(failing_s * 1_000)}`;
+  return `${seriesName(message)} have been failing for ${lastedText(failing_s)}`;
+}
+
+/** The time leaves out long gaps between failures, so it is a lower bound. */
+function lastedText(failingS: number): string {
+  return `at least ${shortDuration(failingS * 1_000)}`;
 }
 
 /**
@@ -33,7 +36,7 @@ export function seriesAlertOf(
 
   const name = isPrivate ? "messages of a schedule or job" : seriesName(message);
   const lane = `${firstLine(message.kind)}${destination && ` to ${firstLine(destination)}`}`;
-  const lasted = shortDuration(failing_s * 1_000);
+  const lasted = lastedText(failing_s);
   const text =
     `The ${name} (${lane}) have been failing for ${lasted}${error === null ? "." : `: ${error}`}\n` +
     `${NO_DEAD_LETTER} Details: ${commandIn("status", naming)}`;
@@ -49,7 +52,7 @@ export function seriesAlertOf(
     error,
     attempts: message.attempt,
   };
-  const dedup_key = `${ALERT_KIND}:series:${Math.floor(now / DAY_S)}:${message.kind}`;
+  const dedup_key = `${ALERT_KIND}:series:${dayOf(now)}:${message.kind}`;
   return checkRequest(
     { kind: ALERT_KIND, deliver_to: to, body, dedup_key },
     { ...DEFAULT_LIMITS, maxAttempts, retryLimit },

@@ -5,11 +5,12 @@ import type { CheckedRequest } from "../core/request.ts";
 import {
   afterFailure,
   continues,
-  daysTooLong,
+  dayOf,
   type DecidedAttempt,
   type FailingSeries,
   type FailingSeriesList,
   hasFailed,
+  isTooLong,
   seriesOf,
   type StoredSeries,
 } from "../core/series.ts";
@@ -65,12 +66,12 @@ export function* noteInSeries(db: Sql, attempt: DecidedAttempt): Work<NotedSerie
        excluded.first_seq, excluded.last_seq, excluded.failing_s, excluded.failed_at, excluded.limit_s)`,
     { ...series, token: claim.lock_token, status: move.to },
   );
-  if (changed === 0 || daysTooLong(series) === 0) return null;
+  if (changed === 0 || !isTooLong(series)) return null;
 
   return {
     message: { ...claim, last_error: move.lastError },
     failing_s: series.failing_s,
-    isNews: daysTooLong(series) > daysTooLong(before),
+    isNews: !isTooLong(before) || dayOf(before.failed_at) !== dayOf(now),
   };
 }
 

@@ -29,7 +29,7 @@ test("status reports its reminders, and the newest arrives before the recovery",
   // By default, one message is retried for 91 minutes.
   expect(minutes).toBe(100);
   expect(await home.runLine("status", { code: 1 })).toMatch(
-    /Reports of job job have been failing for .*there may never be a dead letter/s,
+    /Reports of job job have been failing for at least .*there may never be a dead letter/s,
   );
   expect(await home.runLine("status --prometheus -")).toMatch(/^outbox_failing_series\S* 1$/m);
 

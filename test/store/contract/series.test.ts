@@ -129,7 +129,23 @@ forEachEngine((open) => {
       await world.advanceClock(3 * 3_600);
     }
     expect(alertedAt).toEqual([15, 39]);
-    expect(reportsOf(cron)).toBe(2);
+    expect(reportsOf(cron)).toBe(3); // hours 15 to 48 touch three days
+  });
+
+  rareTest("a series is reported on each day that it fails, even with one run a day", async () => {
+    await using world = await open();
+    const cron = await failingSchedule(world);
+    expect(await minutesToReport(world, cron)).toBe(7);
+    for (let day = 1; day <= 3; day++) {
+      await world.advanceClock(86_400);
+      await cron.run();
+      expect(reportsOf(cron)).toBe(1 + day);
+    }
+
+    // The gaps between the runs count only in part, so the time is a lower bound.
+    expect((await alertsIn(world)).at(-1)).toMatchObject({
+      text: expect.stringContaining("have been failing for at least 19m"),
+    });
   });
 
   rareTest("without dead_letter in alerts.on, a series is reported without an alert", async () => {

@@ -80,18 +80,18 @@ export async function plannedHold(
 }
 
 /**
- * Returns the holds that keep back some messages of this scope. The hold of a move has a scope that
- * matches no name, so it is found only by the scope of all messages.
+ * Returns the holds that can keep back messages of this scope. The hold of a move has no scope of
+ * its own, so it can keep back those of any.
  */
 export async function holdsOver(store: Store, scope: HoldScope): Promise<readonly Hold[]> {
   const meets = (held: string | null, wanted: string | null): boolean =>
     held === null || wanted === null || held === wanted;
-  return (await currentHolds(store)).filter(
-    ({ deliver_to, kind, ordering_key }) =>
-      meets(deliver_to, scope.deliverTo) &&
-      meets(kind, scope.kind) &&
-      meets(ordering_key, scope.orderingKey),
-  );
+  const meetsScope = ({ deliver_to, kind, ordering_key }: Hold): boolean =>
+    meets(deliver_to, scope.deliverTo) &&
+    meets(kind, scope.kind) &&
+    meets(ordering_key, scope.orderingKey);
+
+  return (await currentHolds(store)).filter((hold) => hold.moving_to !== null || meetsScope(hold));
 }
 
 export interface ResumeResult extends Resumed {

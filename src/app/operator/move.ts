@@ -33,7 +33,7 @@ export async function moveMessages(
       "usage",
       `the messages are already in ${name}`,
       name === "default"
-        ? "that is $OUTBOX_DB if it is set; name the origin with --source or --db"
+        ? "that is $OUTBOX_DB if it is set; unset it, or name another origin with --source or --db"
         : "choose a different source",
     );
 

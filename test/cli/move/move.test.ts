@@ -110,8 +110,23 @@ rareTest.concurrent("a move from $OUTBOX_DB into default is refused", async () =
   const [{ id }] = await place.jsonInProcess(["ls", "--source", "shop"]);
   for (const which of ["--all", "1", id])
     expect(await place.runLine(`move ${which} --into default`, { env, code: 2 })).toMatch(
-      /already in default.*OUTBOX_DB.*--db/,
+      /already in default.*OUTBOX_DB.*unset.*--db/,
     );
+});
+
+rareTest.concurrent("an interrupted move into $OUTBOX_DB asks for that variable", async () => {
+  using place = await shop();
+  await place.enqueue({});
+  const env = { OUTBOX_DB: place.file("own.db") };
+  await place.runLine("enqueue --kind k --to d", { env });
+  using db = new Database(place.file("shop.db"), { readwrite: true, create: false });
+  db.run(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
+    VALUES ('', '', '', 'default', unixepoch(), 'uid 0', '${env.OUTBOX_DB}')`);
+  db.run("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
+
+  const finish = "move --into default --source shop";
+  expect(await place.runLine(finish, { code: 1 })).toMatch(/own\.db.*set \$OUTBOX_DB to that/);
+  expect(await place.runLine(finish, { env })).toBe("1 message moved to default");
 });
 
 rareTest.concurrent("--db does not hide that default is malformed or unknown", async () => {
@@ -159,6 +174,9 @@ rareTest.concurrent(
         stdout: /^0/,
         stderr: new RegExp(`no holds.*\\n.*${goOn.source}`),
       });
+    const { deliver_to } = place.row(1);
+    await place.runInProcess(["hold", "--to", deliver_to], { stdout: /./ });
+    await place.runInProcess(["resume", "--to", deliver_to], { stdout: /ended/, stderr: goOn });
     await place.runInProcess(["cancel", "--all"], {
       code: 1,
       stdout: "1 message cancelled\n",

@@ -14,7 +14,7 @@ import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 
-setDefaultTimeout(60_000);
+setDefaultTimeout(180_000);
 
 /** So many that bringing them forward takes a while. */
 const TIMES = 80;

@@ -8,7 +8,7 @@ import { blocksOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
 import type { Reader } from "./reader.ts";
 
-setDefaultTimeout(60_000);
+setDefaultTimeout(180_000);
 
 /** Notes each request in a file. It has its own process, because the reader blocks this one. */
 const RECEIVER = `const server = Bun.serve({

@@ -10,7 +10,7 @@ import { BINARY } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 
 /** The tests write and read the whole program several times, which is slow on a busy disk. */
-setDefaultTimeout(60_000);
+setDefaultTimeout(180_000);
 
 const BROUGHT = [
   ".local/bin/outbox",

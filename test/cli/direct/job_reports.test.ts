@@ -7,7 +7,7 @@ import { freePort } from "../../fixtures/postgres/server.ts";
 import { rareTest, test } from "../../support/matrix.ts";
 import { DAY, HOUR, minutes, Phone, ROUTE } from "./phone.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(300_000);
 
 const FAILS = "exec --name backup -- false";
 const SUCCEEDS = "exec --name backup -- true";

@@ -31,7 +31,7 @@ export function setsVariable(argument: string, name: string, previous: string): 
   return isDeclared(argument, name) || isSetByOtherStatement(argument, name);
 }
 
-/** These forms can mean nothing else, so they also count in the statement that uses the variable. */
+/** These forms can mean nothing else, so they count even in a statement that uses the variable. */
 function isDeclared(script: string, name: string): boolean {
   const word = String.raw`(?<!\$\{)\b${name}\b`;
   const forms = [

@@ -58,6 +58,8 @@ describe.each([...ENGINES])("%s", (engine) => {
     await using app = await application(engine);
     // Each attempt lasts until the next occurrence has replaced it, so no message ends by itself.
     const outbox = app.outbox({ report: { max_attempts: 1 } });
+    const today = () => Math.floor(Date.now() / 86_400_000);
+    const firstDay = today();
     const errors: string[] = [];
     let isDown = true;
     const report = async () => {
@@ -80,7 +82,9 @@ describe.each([...ENGINES])("%s", (engine) => {
     isDown = false;
     await until(async () => (await metric()) === "0");
     await worker.stop();
-    expect(errors).toEqual([expect.stringMatching(/schedule tick have been failing.*no network/)]);
+    expect(errors[0]).toMatch(/schedule tick have been failing.*no network/);
+    // The event comes once on each day, and midnight may fall into the test.
+    expect(errors.length).toBeLessThanOrEqual(1 + today() - firstDay);
     expect(await outbox.list({ status: "dead_letter" })).toEqual([]);
   });
 

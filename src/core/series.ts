@@ -152,8 +152,8 @@ export function afterFailure(
   };
 }
 
-export function isTooLong(series: Series | null): series is Series {
-  return series?.limit_s != null && series.failing_s >= series.limit_s;
+export function isTooLong({ failing_s, limit_s }: Series): boolean {
+  return limit_s !== null && failing_s >= limit_s;
 }
 
 /** Returns the number of the day in UTC. A series is reported once on each day that it fails. */

@@ -31,18 +31,22 @@ export function setsVariable(argument: string, name: string, previous: string): 
   return isDeclared(argument, name) || isSetByOtherStatement(argument, name);
 }
 
-/** These forms can mean nothing else, so they count even in a statement that uses the variable. */
+/** These forms hardly occur in prose or data, so they count in any statement. */
 function isDeclared(script: string, name: string): boolean {
   const word = String.raw`(?<!\$\{)\b${name}\b`;
   const forms = [
-    // text => …, (to, text) => …, send(text) { …, while (my $text = <>) { …
-    String.raw`${word}\s*=>|\([^()]*${word}[^()]*\)\s*(?:=>|\{)`,
-    // for (const text of …), const { title, text } = …
-    String.raw`\b(?:const|let|var)(?:\s+${name}\s+(?:of|in)\b|\s*[{[][^;()$]*${word})`,
+    // map(text => …), send = async text => …
+    String.raw`(?:[(,=]|\basync)\s*${name}\s*=>`,
+    // (to, text) => …, send(text) { …, while (my $text = <>) { …
+    String.raw`\([^()]*${word}[^()]*\)\s*(?:=>|\{)`,
+    // for (const text of …)
+    String.raw`\b(?:const|let|var)\s+${name}\s+(?:of|in)\b`,
+    // const { title, text } = …
+    String.raw`\b(?:const|let|var)\s*[{[][^;()$]*${word}`,
     // for my $text (…), my ($to, $text) = …
     String.raw`\b(?:for(?:each)?\s+my\s+|my\s*\([^()]*)\$${name}\b`,
-    // text="$1"
-    String.raw`(?<![\w-])${name}="?\$\d`,
+    // … | text="$1" envsubst, env text="$1" sh …
+    String.raw`(?:\||\benv)\s+${name}="?\$\d`,
   ];
   return forms.some((form) => new RegExp(form).test(script));
 }

@@ -68,10 +68,12 @@ export function* noteInSeries(db: Sql, attempt: DecidedAttempt): Work<NotedSerie
   );
   if (changed === 0 || !isTooLong(series)) return null;
 
+  const wasReportedToday =
+    before !== null && isTooLong(before) && dayOf(before.failed_at) === dayOf(now);
   return {
     message: { ...claim, last_error: move.lastError },
     failing_s: series.failing_s,
-    isNews: !isTooLong(before) || dayOf(before.failed_at) !== dayOf(now),
+    isNews: !wasReportedToday,
   };
 }
 

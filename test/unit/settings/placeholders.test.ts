@@ -65,6 +65,8 @@ test.each([
   'echo "Please read this text: ${text}"',
   'text=$1; echo "${text} ${body}"',
   'curl localhost \\\n  -d text=Alert \\\n  -d "details=${text}"',
+  'curl -d text="$1" -d "details=${text}" localhost',
+  'echo "Alert text => ${text}"',
   'const text = "${text}"; send({ text })',
   'my $text = "${text}"; print $text',
 ])("%j does not set the variable that it sends", (script) => {
@@ -89,6 +91,8 @@ test.each([
   `eval "$(jq -r '@sh "text=\\(.body.text)"')"; echo "\${text}"`,
   "const {\n  kind,\n  body: { text },\n} = JSON.parse(input);\nconsole.log(`${text}`);",
   "for await (const text of process.stdin) console.log(`${text}`)",
+  "const send = async text => console.log(`${text}`)",
+  `env text="$1" sh -c 'echo "\${text}"'`,
   "const mail = { send(text) { console.log(`${text}`) } }",
   'my ($text, $to) = @ARGV; print "${text}_$to"',
   'for my $text (@ARGV) { print "${text}" }',

@@ -41,25 +41,7 @@ export function stringifyResult(result: unknown): string | undefined {
 }
 
 function checkedCopy(given: object, key: string | number, trail: Trail): unknown {
-  if (!hasToJson(given)) return copyValue(given, key, trail);
-  if (typeOf(given) === "Error") return copyErrorWithToJson(given, key, trail);
   return copyValue(afterToJson(given, key), key, trail);
-}
-
-/** If the result of `toJSON` cannot be stored, the summary keeps the message from being lost. */
-function copyErrorWithToJson(error: object, key: string | number, trail: Trail): unknown {
-  if (trail.parents.includes(error)) return errorSummary(error);
-
-  try {
-    // A failure leaves its steps in the trail, so this has its own.
-    const ownTrail = { ...trail, parents: [...trail.parents, error], keys: [...trail.keys] };
-    const copy = copyValue(afterToJson(error, key), key, ownTrail);
-    const text = JSON.stringify(copy); // throws for a BigInt
-    const isWholeBody = trail.parents.length === 0;
-    return isWholeBody && !text.startsWith("{") ? errorSummary(error) : copy;
-  } catch {
-    return errorSummary(error);
-  }
 }
 
 function copyValue(value: unknown, key: string | number, trail: Trail): unknown {
@@ -118,9 +100,12 @@ function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
   return typeof (value as { toJSON?: unknown } | null | undefined)?.toJSON === "function";
 }
 
-/** Returns what `JSON.stringify` would write in place of a value that is stored under `key`. */
+/**
+ * Returns what `JSON.stringify` would write in place of a value that is stored under `key`. The
+ * `toJSON` of an error is ignored, because that of an HTTP client returns the request's credentials.
+ */
 export function afterToJson(value: unknown, key: string | number): unknown {
-  return hasToJson(value) ? value.toJSON(String(key)) : value;
+  return hasToJson(value) && typeOf(value) !== "Error" ? value.toJSON(String(key)) : value;
 }
 
 /** Whether JSON writes this object as a string, a number or a boolean. */

@@ -2,15 +2,18 @@
 import type { Answer } from "../core/dispatch.ts";
 import type { BodySchema, Duration, StoredMessage } from "./api.ts";
 
+/** A record with a `name` and a `message` extends `Error` too, but has no `stack`. */
+type IsError<T> = T extends Error ? ("stack" extends keyof T ? true : false) : false;
+
 /** What a value is after it has been stored as JSON. For example, a `Date` is a string. */
 type AsJson<T> = unknown extends T
   ? T
-  : T extends { toJSON(...key: never[]): infer Json }
-    ? Json
-    : T extends string | number | boolean | null | undefined
-      ? T
-      : T extends Error
-        ? { name: string; message: string }
+  : T extends string | number | boolean | null | undefined
+    ? T
+    : IsError<T> extends true
+      ? { name: string; message: string }
+      : T extends { toJSON(...key: never[]): infer Json }
+        ? Json
         : T extends readonly [unknown, ...unknown[]]
           ? { [Index in keyof T]: AsJson<T[Index]> }
           : T extends readonly (infer Item)[]

@@ -8,6 +8,7 @@
  */
 import type { Report } from "../core/dispatch.ts";
 import { errorLine, TRUNCATED } from "../core/error_line.ts";
+import { errorSummary } from "../core/error_summary.ts";
 import { firstLine, prefix } from "../core/text.ts";
 import { LAST_ERROR_LIMIT } from "../core/transition.ts";
 import { orNull } from "../platform/system.ts";
@@ -79,8 +80,14 @@ function messageOf(thrown: unknown, hide: Hide): string {
   return boundedText(() => {
     if (isError(thrown)) return withReason(thrown.message, thrown, hide);
     const text = String(thrown);
-    return text === "[object Object]" ? JSON.stringify(thrown) : text;
+    return text === "[object Object]" ? JSON.stringify(thrown, withErrorSummaries) : text;
   });
+}
+
+/** A replacer. `value` is already the result of any `toJSON`, so it also looks at the field. */
+function withErrorSummaries(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const error = [this[key], value].find(isError);
+  return error === undefined ? value : errorSummary(error);
 }
 
 /** @param lead stands before the first piece */

@@ -8,7 +8,7 @@ import { typed } from "../../src/index.ts";
 import { customers } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
-import { ordinaryIf, rareTest } from "../support/matrix.ts";
+import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
 
 const CUT = "ok 😀".slice(0, -1);
 
@@ -144,7 +144,7 @@ rareTest("any other value is stored as JSON.stringify writes it", async () => {
   }
   const body = {
     ...JSON.parse('{"__proto__":{"a":{}}}'),
-    own: [new Set([1]), new Error("x")].map((it) => Object.assign(it, { toJSON: (key) => key })),
+    own: [new Set([1]), new Map()].map((it) => Object.assign(it, { toJSON: (key) => key })),
     copy: { toJSON: () => ({ n: 1, toJSON: () => "again" }) },
     empty: [{}, Object.create(null), new (class extends Object {})(), runInNewContext("({})")],
     instances: [new Order(), new Decimal(), new Ping(), runInNewContext("new (class {})()")],
@@ -236,20 +236,48 @@ rareTest("no field or cause of an Error makes the enqueue throw", async () => {
   expect(JSON.stringify(await storedOf(chain)).match(/"cause"/g)).toHaveLength(5);
 });
 
-rareTest("the toJSON of an Error counts, unless its result cannot be stored", async () => {
-  expect(await storedOf(errorWith({ toJSON: () => ({ own: 1 }) }))).toEqual({ own: 1 });
-  const itself = errorWith({ token: 1, toJSON: () => itself });
-  expect(await storedOf(itself)).toEqual(PLAIN);
-  for (const toJSON of [fail, () => ({ a: [new Set()] }), () => ({ n: 1n })])
-    expect(await storedOf(errorWith({ toJSON }))).toEqual(PLAIN);
+/** Like the error of axios, whose `toJSON` has the request with its headers. */
+class RequestError extends Error {
+  toJSON() {
+    return { config: { headers: { "X-Session": "s3cr3t" } } };
+  }
+}
 
-  const circular = errorWith({ toJSON: () => ({ a: circular, b: circular }) });
-  expect(await storedOf(circular)).toEqual({ a: PLAIN, b: PLAIN });
+test("the toJSON of an Error is ignored, unless the program calls it", async () => {
+  const error = new RequestError("x");
+  const foreign = runInNewContext("Object.assign(new Error('x'), { toJSON: () => 's3cr3t' })");
+  for (const each of [error, foreign, { toJSON: () => error }, errorWith({ toJSON: fail })])
+    expect(await storedOf(each)).toEqual(PLAIN);
+  expect(await storedOf(error.toJSON())).toEqual(error.toJSON());
+});
 
+rareTest("so it is in a whole body, a result, a webhook's output and a thrown object", async () => {
   await using app = await application("memory");
-  const outbox = app.outbox();
-  const { id } = await outbox.enqueue(app.db, "k", errorWith({ toJSON: () => "no object" }));
-  expect((await outbox.get(id))?.body).toEqual(PLAIN);
+  using server = await customers();
+  const error = new RequestError("x");
+  const Revived = v.pipe(
+    v.object({}),
+    v.transform(() => ({ error })),
+  );
+  const outbox = app.outbox({ returns: { result: typed() }, throws: {}, posts: { body: Revived } });
+  await outbox.enqueue(app.db, "returns", error);
+  await outbox.enqueue(app.db, "throws", {});
+  await outbox.enqueue(app.db, "posts", {}, { deliver_to: "acme" });
+  await outbox.drain(
+    {
+      returns: () => [error],
+      throws: () => Promise.reject({ step: 2, error }),
+      posts: server.hook(),
+    },
+    { on_event() {} },
+  );
+
+  const { body, result } = await outbox.get(1);
+  expect([body, result]).toEqual([PLAIN, [PLAIN]]);
+  const thrown = await outbox.get(2);
+  expect(JSON.parse(thrown.last_error)).toEqual({ step: 2, error: PLAIN });
+  expect(JSON.stringify(thrown)).not.toContain("s3cr3t");
+  expect(server.requests.map((each) => JSON.parse(each.body))).toEqual([{ error: PLAIN }]);
 });
 
 rareTest("a schema, a typed kind and a webhook get what is stored of an Error", async () => {

@@ -1,13 +1,15 @@
 /** The public types of results, and of `outbox.wait`. */
 import type { Answer } from "../core/dispatch.js";
 import type { BodySchema, Duration, StoredMessage } from "./api.js";
+/** A record with a `name` and a `message` extends `Error` too, but has no `stack`. */
+type IsError<T> = T extends Error ? ("stack" extends keyof T ? true : false) : false;
 /** What a value is after it has been stored as JSON. For example, a `Date` is a string. */
-type AsJson<T> = unknown extends T ? T : T extends {
-    toJSON(...key: never[]): infer Json;
-} ? Json : T extends string | number | boolean | null | undefined ? T : T extends Error ? {
+type AsJson<T> = unknown extends T ? T : T extends string | number | boolean | null | undefined ? T : IsError<T> extends true ? {
     name: string;
     message: string;
-} : T extends readonly [unknown, ...unknown[]] ? {
+} : T extends {
+    toJSON(...key: never[]): infer Json;
+} ? Json : T extends readonly [unknown, ...unknown[]] ? {
     [Index in keyof T]: AsJson<T[Index]>;
 } : T extends readonly (infer Item)[] ? AsJson<Item>[] : {
     [Key in keyof T]: AsJson<T[Key]>;

@@ -21,6 +21,8 @@ export class Reporter {
   /** What the handler of each message has thrown, and its stack trace without secrets. */
   readonly thrown = new WeakMap<Dispatch, { readonly error: unknown; readonly trace: string }>();
   private readonly listener: Listener;
+  /** The attempts that were reported as `lost`. Their outcomes may still be written. */
+  private readonly lost = new WeakSet<Dispatch>();
 
   constructor(listener: Listener) {
     this.listener = listener;
@@ -36,6 +38,7 @@ export class Reporter {
 
     if (!("dispatch" in event)) return;
     const { dispatch } = event;
+    if (this.lost.has(dispatch)) return;
     if (event.kind === "ended") {
       const type = dispatch.status === "expired" ? "expired" : "dead_letter";
       return this.about(dispatch, type, dispatch.reason_summary);
@@ -49,6 +52,10 @@ export class Reporter {
       return this.about(dispatch, "lost", `the result of ${attempt} was not stored, ${MAY_REPEAT}`);
 
     const { outcome, move, result } = event;
+    const whyNoResult = outcome.kind === "ok" ? (outcome.returned?.result_error ?? null) : null;
+    if (whyNoResult !== null)
+      log(`${messageName(dispatch)} was delivered without a result: ${whyNoResult}`);
+
     const isRefunded = outcome.kind === "refunded";
     // `WorkerEvent` has no type for a refund either.
     if (isRefunded && result === "applied" && move.to === "pending")
@@ -88,6 +95,8 @@ export class Reporter {
     what: string,
     settled?: SettledEvent,
   ): void {
+    if (type === "lost") this.lost.add(dispatch);
+
     const { error, trace } = this.thrown.get(dispatch) ?? {};
     if (this.listener.isSet)
       return this.listener.call({

@@ -24,7 +24,7 @@ describe.each(ENGINES)("%s", (engine) => {
     const outbox = app.outbox({ job: kind });
     const jobs = values.map((_, index) => ({ kind: "job", body: { index } }));
     const answers = await outbox.enqueueMany(app.db, jobs);
-    const counts = await outbox.drain({ job: ({ body }) => values[body.index] });
+    const counts = await outbox.drain({ job: ({ body }) => values[body.index] }, { on_event() {} });
     expect(counts).toMatchObject({ attempted: values.length, delivered: values.length });
     return Promise.all(answers.map(({ id }) => outbox.get(id)));
   }
@@ -78,8 +78,13 @@ describe.each(ENGINES)("%s", (engine) => {
 
   test("a message whose result is invalid is delivered, and says why it has none", async () => {
     await using app = await application(engine);
-    const [message] = await returning(app, { result: v.object({ n: v.number() }) }, [{ n: "7" }]);
+    using seen = output();
+    const values = [{ n: "7" }, { n: 7 }];
+    const [message] = await returning(app, { result: v.object({ n: v.number() }) }, values);
     const why = 'the result is invalid: n: Invalid type: Expected number but received "7"';
+    expect(seen.logs).toEqual([
+      `outbox: message ${message.id} (kind job) was delivered without a result: ${why}`,
+    ]);
     expect(message).toMatchObject({ status: "delivered", last_error: null, result_error: why });
     expect(message).not.toHaveProperty("result");
     expect((await app.cli("show", "1")).stdout).toContain(`no result    ${why}`);
@@ -87,6 +92,7 @@ describe.each(ENGINES)("%s", (engine) => {
 
   test("so is one whose result JSON cannot hold, or that is too large", async () => {
     await using app = await application(engine);
+    using seen = output();
     const cycle = { self: {} };
     cycle.self = cycle;
     const cases = [
@@ -106,10 +112,12 @@ describe.each(ENGINES)("%s", (engine) => {
       expect(result_error).toMatch(/^the result cannot be stored: /);
       expect(result_error).toContain(cases[index][1]);
     }
+    expect(seen.logs).toHaveLength(cases.length);
   });
 
   rareTest("so is one whose schema throws, rejects or never answers", async () => {
     await using app = await application(engine);
+    using seen = output();
     const fail = () => {
       throw new Error("no postgres://shop:hunter2secret@db/shop \0");
     };
@@ -118,7 +126,7 @@ describe.each(ENGINES)("%s", (engine) => {
     const errors = (await returning(app, kind, [0, 1, 2, 3])).map((each) => each.result_error);
     for (const error of errors) expect(error).toMatch(/^the schema of the result has failed: /);
     expect(errors[2]).toMatch(/it was still running when the attempt was aborted$/);
-    expect(errors.join()).not.toContain("hunter2secret");
+    expect([...errors, ...seen.logs].join()).not.toContain("hunter2secret");
   });
 
   rareTest(
@@ -147,6 +155,7 @@ describe.each(ENGINES)("%s", (engine) => {
 
   rareTest("each resend of a message with ack_required replaces the result", async () => {
     await using app = await application(engine);
+    using _ = output();
     const outbox = app.outbox({ job: { result: typed() } });
     const { id, ack_token } = await outbox.enqueue(app.db, "job", {}, { ack_required: true });
     const send = async (value: unknown) => {

@@ -24,7 +24,7 @@ const WRAPPERS: readonly string[] = ["String", "Number", "Boolean", "BigInt"];
 /** The way from the body to the value that is being copied. */
 interface Trail {
   /** What errors call the whole value. */
-  readonly name: "body" | "result";
+  readonly name: "body" | "result" | "progress";
   readonly parents: object[];
   readonly keys: (string | number)[];
 }
@@ -34,10 +34,10 @@ export function stringifyBody(body: object): string | undefined {
   return JSON.stringify(checkedCopy(body, "", { name: "body", parents: [], keys: [] }));
 }
 
-/** Like `stringifyBody`, for the result of a handler, which need not be an object. */
-export function stringifyResult(result: unknown): string | undefined {
-  if (!isReference(result)) return JSON.stringify(result);
-  return JSON.stringify(checkedCopy(result, "", { name: "result", parents: [], keys: [] }));
+/** Like `stringifyBody`, for the result or the progress of a handler, which need not be an object. */
+export function stringifyValue(value: unknown, name: Trail["name"]): string | undefined {
+  if (!isReference(value)) return JSON.stringify(value);
+  return JSON.stringify(checkedCopy(value, "", { name, parents: [], keys: [] }));
 }
 
 function checkedCopy(given: object, key: string | number, trail: Trail): unknown {

@@ -22,6 +22,8 @@ export interface Backend {
   readonly idleMs: number;
   /** False while the only connection to an in-memory database is in a transaction. */
   showsCommits(): boolean;
+  /** Whether the application's connection to a SQLite database is in a transaction. */
+  isInTransaction(): boolean;
   watch(onChange: () => void): Watcher;
   join(tx: unknown): Joined;
   readonly inbox: Omit<OutboxInbox, "record">;
@@ -109,6 +111,12 @@ export function onDemand<C extends { close(): unknown }>(
       else if (users === 0) await close();
     }
   };
+}
+
+/** Whether a call may succeed if it is repeated, as after a lock or an outage. */
+export function mayPass(error: unknown): error is OutboxError {
+  if (!(error instanceof OutboxError)) return false;
+  return error.kind === "busy" || error.limitedTo === "this moment";
 }
 
 export function inProgress(): OutboxError {

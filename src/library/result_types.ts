@@ -41,4 +41,6 @@ export interface OutboxWaitOptions {
   readonly timeout?: Duration | undefined;
   /** Ends the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /** Gets the message's progress, if it has any, and then each change that a poll sees. */
+  readonly on_progress?: ((value: unknown) => unknown) | undefined;
 }

@@ -4,20 +4,13 @@
  * stored. The job has succeeded by then, so every problem only becomes the `result_error`.
  */
 import type { StoredResult } from "../core/dispatch.ts";
-import { OutboxError } from "../core/errors.ts";
-import { wellFormedJson } from "../core/json.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
-import { stringifyResult } from "../core/stringify.ts";
-import { bytesOf } from "../core/text.ts";
-import { cutError } from "../core/transition.ts";
-import { orNull } from "../platform/system.ts";
 import { setTimer } from "../platform/timers.ts";
 import { REACTION_MS } from "../transport/handler.ts";
-import { loadHider, thisProcess } from "../transport/hide_secrets.ts";
-import { describeThrown } from "../transport/thrown.ts";
 import { onAbort } from "./abort_listeners.ts";
 import type { BodySchema } from "./api.ts";
-import { bad, hasMethods, nameOf } from "./arguments.ts";
+import { bad, hasMethods } from "./arguments.ts";
+import { jsonWithin, problemText } from "./handler_values.ts";
 import { issuesText } from "./kinds.ts";
 
 /** How long a schema may go on after the signal has aborted. It ends before a stop abandons it. */
@@ -67,24 +60,9 @@ function untilAborted<T>(checking: Promise<T>, signal: AbortSignal): Promise<T> 
 
 /** Returns null for `undefined`, which a handler returns if it has no result. */
 function jsonOf(value: unknown): string | null {
-  if (value === undefined) return null;
-  const text = stringifyResult(value);
-  if (text === undefined) throw bad(`it is ${nameOf(value)} without a JSON value`);
-
-  const json = wellFormedJson(text);
-  const bytes = bytesOf(json);
-  const limit = DEFAULT_LIMITS.payloadBytes;
-  if (bytes <= limit) return json;
-  throw bad(
-    `it has ${bytes} bytes, and the limit is ${limit}`,
-    "store the content elsewhere, and return a reference to it",
-  );
+  return value === undefined ? null : jsonWithin(DEFAULT_LIMITS.payloadBytes, value, "result");
 }
 
-/** A cause may quote the value, so its secrets are hidden as in the error of an attempt. */
 async function withoutResult(problem: string, cause: unknown): Promise<StoredResult> {
-  const { error } = describeThrown(cause, await loadHider(thisProcess()));
-  const hint = orNull(() => (cause instanceof OutboxError ? cause.hint : null));
-  const text = hint ? `${problem}: ${error}; ${hint}` : `${problem}: ${error}`;
-  return { result: null, result_error: cutError(text) };
+  return { result: null, result_error: await problemText(problem, cause) };
 }

@@ -1,31 +1,37 @@
 /**
  * `outbox.wait`. Each call adds a waiter, and one loop serves all waiters of a client. The loop has
- * its own connection, and runs only while somebody waits.
+ * its own connection, and runs only while somebody waits. Polls become rarer as the newest waiter
+ * ages.
  *
- * A poll asks in one query which of the messages have finished or are gone. It answers only the
- * waiters that were there when it began, so none gets a state from before its call. A waiter whose
- * message was replaced moves on to the successor. Polls become rarer as the newest waiter ages.
+ * A poll answers only the waiters that were there when it began, so none gets a state from before
+ * its call. It has four steps, and each asks for all waiters that need it at once:
+ * 1. For waiters with a tenant or an `on_progress`, it checks the one and calls the other.
+ * 2. It ends the waits whose messages have finished or are gone. Most polls need only this query.
+ * 3. A waiter whose message was replaced moves on along the successors. That step is limited, so a
+ *    long chain takes several polls and delays nobody else.
+ * 4. A waiter whose time is up is told what keeps its message waiting. So it has had one more poll,
+ *    and misses nothing that has finished in time.
  *
  * If the database fails in a way that may pass, the loop connects again. Any other error rejects
- * the waiters. A waiter whose time is up gets one more poll, so that it misses nothing that has
- * finished in time.
+ * the waiters.
  */
 import type { MessageRef } from "../core/dispatch.ts";
-import { formatDuration, parseDuration } from "../core/duration.ts";
+import { parseDuration } from "../core/duration.ts";
 import { withBody } from "../core/envelope.ts";
-import { OutboxError } from "../core/errors.ts";
 import { shortened } from "../core/format.ts";
+import { parseOrText } from "../core/json.ts";
 import { sequelFields } from "../core/sequel.ts";
 import { hostClock } from "../platform/host.ts";
 import { setRealTimer } from "../platform/timers.ts";
-import { sqlState } from "../store/postgres/errors.ts";
-import { type Finished, refText } from "../store/results.ts";
+import { type Finished, refText, type Replacement } from "../store/awaited.ts";
 import type { Store } from "../store/store.ts";
 import { onAbort } from "./abort_listeners.ts";
 import { bad, type Check, checkOptions, type Id, nameOf, refOf, signal } from "./arguments.ts";
-import { type Backend, onDemand, type Use } from "./backend.ts";
-import { duration } from "./options.ts";
+import { type Backend, mayPass, onDemand, type Use } from "./backend.ts";
+import { warnOfThrown } from "./log.ts";
+import { callback, duration } from "./options.ts";
 import type { FinishedMessage, OutboxWaitOptions } from "./result_types.ts";
+import { notFound, stillUnfinished, timedOut, unanswered, withHintForRole } from "./wait_errors.ts";
 
 const DEFAULT_TIMEOUT = "30s";
 /** The most whole days that a timer can count. */
@@ -47,13 +53,21 @@ const PAUSE = {
 const OPTIONS: Readonly<Record<keyof OutboxWaitOptions, Check>> = {
   timeout: duration(1, LONGEST_TIMEOUT_MS),
   signal,
+  on_progress: callback,
 };
 
 interface Waiter {
   /** The message that it was given, or the latest successor that is known. */
   ref: MessageRef;
   readonly timeoutMs: number;
-  isTimeUp: boolean;
+  /** If set, it treats the messages of others as nonexistent. */
+  readonly tenant: string | null;
+  readonly onProgress: OutboxWaitOptions["on_progress"];
+  /** The JSON that `onProgress` last got; null before its first call. */
+  progress: string | null;
+  hasListenerFailed: boolean;
+  /** `overdue` once its time is up, and `polled` once a later poll has had an answer. */
+  stage: "waiting" | "overdue" | "polled";
   /** Both also remove the waiter. A second call does nothing. */
   readonly resolve: (message: FinishedMessage) => void;
   readonly reject: (error: unknown) => void;
@@ -73,20 +87,28 @@ export class Waits {
     this.use = onDemand(() => backend.open("worker"), backend.idleMs);
   }
 
-  async wait(message: unknown, options: OutboxWaitOptions): Promise<FinishedMessage> {
+  /** @param tenant null stands for any */
+  async wait(
+    message: unknown,
+    options: OutboxWaitOptions,
+    tenant: string | null,
+  ): Promise<FinishedMessage> {
     const id = idOf(message);
     checkOptions("wait() options", options, OPTIONS);
     options.signal?.throwIfAborted();
     const ref = refOf(id);
     if (ref === null) throw notFound(shortened(String(id)));
 
-    const timeoutMs = parseDuration(options.timeout ?? DEFAULT_TIMEOUT);
-    const finished = this.add(ref, timeoutMs, options.signal);
+    const finished = this.add(ref, tenant, options);
     if (!this.isPolling) void this.pollUntilIdle();
     return finished;
   }
 
-  private add(ref: MessageRef, timeoutMs: number, abort?: AbortSignal): Promise<FinishedMessage> {
+  private add(
+    ref: MessageRef,
+    tenant: string | null,
+    { timeout = DEFAULT_TIMEOUT, signal: abort, on_progress: onProgress }: OutboxWaitOptions,
+  ): Promise<FinishedMessage> {
     const { promise, resolve, reject } = Promise.withResolvers<FinishedMessage>();
     const leaving =
       <T>(settle: (value: T) => void) =>
@@ -97,20 +119,26 @@ export class Waits {
         if (this.waiters.size === 0) this.pollSoon();
         settle(value);
       };
-    const waiter = {
+    const waiter: Waiter = {
       ref,
-      timeoutMs,
-      isTimeUp: false,
+      timeoutMs: parseDuration(timeout),
+      tenant,
+      onProgress,
+      progress: null,
+      hasListenerFailed: false,
+      stage: "waiting",
       resolve: leaving(resolve),
       reject: leaving(reject),
     };
 
     const stopListening = abort && onAbort(abort, () => waiter.reject(abort.reason));
+    const giveUp = (): void =>
+      waiter.reject(waiter.stage === "polled" ? timedOut(waiter) : unanswered(waiter));
     let cancelTimer = setRealTimer(() => {
-      waiter.isTimeUp = true;
-      cancelTimer = setRealTimer(() => waiter.reject(timedOut(waiter, NO_ANSWER)), LAST_POLL_MS);
+      waiter.stage = "overdue";
+      cancelTimer = setRealTimer(giveUp, LAST_POLL_MS);
       this.pollSoon();
-    }, timeoutMs);
+    }, waiter.timeoutMs);
 
     this.waiters.add(waiter);
     this.newestMs = hostClock.monotonicMs();
@@ -144,18 +172,70 @@ export class Waits {
 
   private async poll(store: Store): Promise<void> {
     this.hurry = new AbortController();
-    let asking = [...this.waiters];
-    const late = asking.filter(({ isTimeUp }) => isTimeUp);
+    const all = [...this.waiters];
+    const overdue = all.filter(({ stage }) => stage !== "waiting");
+    const left = (some: readonly Waiter[]): Waiter[] => some.filter((it) => this.waiters.has(it));
 
-    // Each further turn asks only for the successors of replaced messages.
-    while (asking.length > 0) {
-      const found = await store.finished(asking.map(({ ref }) => ref));
-      const replaced = answer(asking, found);
-      if (replaced.length > 0) await hostClock.sleep(0);
-      asking = replaced.filter((waiter) => this.waiters.has(waiter));
+    const glancing = all.filter(({ tenant, onProgress }) => tenant !== null || onProgress);
+    if (glancing.length > 0) await this.glance(store, glancing);
+
+    const asking = left(all);
+    const replaced = this.answer(asking, await store.finished(asking.map(({ ref }) => ref)));
+    for (const waiter of overdue) waiter.stage = "polled";
+
+    if (replaced.size > 0) {
+      await moveOn(store, replaced);
+      this.pollSoon();
     }
 
-    for (const waiter of late) if (this.waiters.has(waiter)) waiter.reject(timedOut(waiter));
+    // The tenant of a successor has not been checked yet, so nothing may be said about it.
+    const explainable = left(overdue).filter((it) => it.tenant === null || !replaced.has(it));
+    if (explainable.length > 0) await explainTimeouts(store, explainable);
+    if (left(overdue).length > 0) this.pollSoon();
+  }
+
+  private async glance(store: Store, waiters: readonly Waiter[]): Promise<void> {
+    const found = await store.glances(waiters.map(({ ref }) => ref));
+    for (const waiter of waiters) {
+      const message = found.get(refText(waiter.ref));
+      const isOfOthers = waiter.tenant !== null && message?.tenant !== waiter.tenant;
+      if (message === undefined || isOfOthers) waiter.reject(notFound(refText(waiter.ref)));
+      else this.passOn(waiter, message.progress);
+    }
+  }
+
+  /** Ends the waits whose messages have finished or are gone. Returns those that were replaced. */
+  private answer(
+    waiters: readonly Waiter[],
+    found: ReadonlyMap<string, Finished | null>,
+  ): ReadonlyMap<Waiter, Replacement> {
+    const replaced = new Map<Waiter, Replacement>();
+    for (const waiter of waiters) {
+      const message = found.get(refText(waiter.ref));
+      if (message === null) waiter.reject(notFound(refText(waiter.ref)));
+      if (message == null) continue;
+
+      const { row, sequel } = message;
+      if (sequel.replaced_by === null) {
+        this.passOn(waiter, sequel.progress);
+        waiter.resolve({ ...withBody(row), ...sequelFields(sequel) });
+      } else replaced.set(waiter, { seq: row.seq, id: row.id, replaced_by: sequel.replaced_by });
+    }
+    return replaced;
+  }
+
+  /** Calls `on_progress` if the value is new. A listener that fails causes one warning. */
+  private passOn(waiter: Waiter, progress: string | null): void {
+    const { onProgress } = waiter;
+    const isNew = progress !== null && progress !== waiter.progress;
+    if (onProgress === undefined || !isNew || !this.waiters.has(waiter)) return;
+
+    waiter.progress = progress;
+    Promise.try(onProgress, parseOrText(progress)).catch(async (thrown: unknown) => {
+      if (waiter.hasListenerFailed) return;
+      waiter.hasListenerFailed = true;
+      await warnOfThrown(thrown);
+    });
   }
 
   private failed(error: unknown): void {
@@ -164,7 +244,8 @@ export class Waits {
       for (const waiter of this.waiters) waiter.reject(lasting);
       return;
     }
-    for (const waiter of this.waiters) if (waiter.isTimeUp) waiter.reject(timedOut(waiter, error));
+    for (const waiter of this.waiters)
+      if (waiter.stage !== "waiting") waiter.reject(unanswered(waiter, error));
   }
 
   /** `pollSoon` ends a pause early, but not within its shortest length. */
@@ -188,37 +269,31 @@ function sleep(ms: number, wake?: AbortSignal): Promise<void> {
   return promise.finally(cancelTimer);
 }
 
-/** Ends the waits whose messages have finished or are gone. Returns those that were replaced. */
-function answer(
-  waiters: readonly Waiter[],
-  found: ReadonlyMap<string, Finished | null>,
-): readonly Waiter[] {
-  const successors = latestSuccessors(found);
-  const replaced: Waiter[] = [];
-  for (const waiter of waiters) {
-    const message = found.get(refText(waiter.ref));
-    const successor = message && successors.get(message.row.id);
-    if (typeof successor === "string") {
-      waiter.ref = { id: successor };
-      replaced.push(waiter);
-    } else if (message === null) waiter.reject(notFound(refText(waiter.ref)));
-    else if (message !== undefined)
-      waiter.resolve({ ...withBody(message.row), ...sequelFields(message.sequel) });
-  }
-  return replaced;
+/** Moves each waiter to the end of its message's chain, as far as one query shows it. */
+async function moveOn(store: Store, replaced: ReadonlyMap<Waiter, Replacement>): Promise<void> {
+  const known = [...replaced.values()];
+  const knownIds = new Set(known.map(({ id }) => id));
+  const ends = known.map(({ replaced_by }) => replaced_by).filter((id) => !knownIds.has(id));
+  const links = [...known, ...(await store.replacements(ends))];
+
+  // A successor is newer than the message that it replaces, so its own end is already known.
+  const latest = new Map<string, string>();
+  for (const { id, replaced_by } of links.toSorted((a, b) => b.seq - a.seq))
+    latest.set(id, latest.get(replaced_by) ?? replaced_by);
+
+  for (const [waiter, { id, replaced_by }] of replaced)
+    waiter.ref = { id: latest.get(id) ?? replaced_by };
 }
 
-/**
- * Maps the ID of each replaced message to the end of its chain, as far as these messages show it.
- * So a burst of replacements that each have a waiter takes one more query, and not one for each.
- */
-function latestSuccessors(found: ReadonlyMap<string, Finished | null>): Map<string, string> {
-  const messages = [...found.values()].filter((message) => message !== null);
-  const latest = new Map<string, string>();
-  for (const { row, sequel } of messages.toSorted((a, b) => b.row.seq - a.row.seq))
-    if (sequel.replaced_by !== null)
-      latest.set(row.id, latest.get(sequel.replaced_by) ?? sequel.replaced_by);
-  return latest;
+/** A waiter whose message has finished meanwhile stays for the next poll. */
+async function explainTimeouts(store: Store, waiters: readonly Waiter[]): Promise<void> {
+  // A role that may read messages, but not their blockers, still gets its timeout.
+  const found = await store.unfinished(waiters.map(({ ref }) => ref)).catch(() => null);
+  for (const waiter of waiters) {
+    const message = found?.get(refText(waiter.ref));
+    if (found === null) waiter.reject(timedOut(waiter));
+    else if (message !== undefined) waiter.reject(stillUnfinished(waiter, message));
+  }
 }
 
 function idOf(message: unknown): Id {
@@ -231,43 +306,4 @@ function idOf(message: unknown): Id {
       ? "call wait() for each message, as in Promise.all(answers.map((each) => outbox.wait(each)))"
       : "await the enqueue, commit, and pass its result as the first argument",
   );
-}
-
-function mayPass(error: unknown): error is OutboxError {
-  if (!(error instanceof OutboxError)) return false;
-  return error.kind === "busy" || error.limitedTo === "this moment";
-}
-
-const INSUFFICIENT_PRIVILEGE = "42501";
-
-/** The usual hint advises `run` access, which is more than a wait needs. */
-function withHintForRole(error: unknown): unknown {
-  if (!(error instanceof OutboxError) || sqlState(error) !== INSUFFICIENT_PRIVILEGE) return error;
-  const hint =
-    "wait() reads messages, so run as the schema owner: outbox migrate --grant ROLE look";
-  return Object.assign(error, { hint });
-}
-
-function notFound(name: string): OutboxError {
-  return new OutboxError(
-    "no",
-    `message ${name} not found: it is not committed, or it was deleted or moved`,
-    "call wait() after the transaction of the enqueue has committed",
-  );
-}
-
-const NO_ANSWER = { message: "the database is not responding", hint: "check the database server" };
-
-/** @param failure why the last poll could not tell whether the message has finished */
-function timedOut(
-  { ref, timeoutMs }: Waiter,
-  failure?: Pick<OutboxError, "message" | "hint">,
-): OutboxError {
-  const text = `timed out after ${formatDuration(timeoutMs)} waiting for message ${refText(ref)}`;
-  if (failure === undefined) {
-    const hint = "the message is not cancelled; check that a worker handles it, or raise timeout";
-    return new OutboxError("busy", text, hint);
-  }
-  const options = failure instanceof OutboxError ? { cause: failure } : {};
-  return new OutboxError("busy", `${text}: ${failure.message}`, failure.hint, options);
 }

@@ -46,7 +46,7 @@ export const UNTRIED: string = `reason_code IN ('${reasonCodes(PENDING_FILTERS.s
  * original has been deleted, a copy with that correlation ID counts as an alert, and so stays
  * hidden from its tenant.
  */
-function ownedAlert({ schema }: Dialect): string {
+export function ownedAlert({ schema }: Dialect): string {
   const isAlert = `kind = '${ALERT_KIND}' AND coalesce(dedup_key, '') LIKE '${ALERT_KIND}:%'`;
   return `CASE WHEN coalesce(correlation_id, '') <> '${ALERT_CORRELATION_ID}' THEN FALSE
     WHEN ${isCopySql("dedup_key")} THEN coalesce((

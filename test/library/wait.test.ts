@@ -1,7 +1,7 @@
 /** `outbox.wait` resolves with a message once it has finished. */
 import { describe, expect } from "bun:test";
 import { getEventListeners } from "node:events";
-import { OutboxClient, Permanent, typed } from "../../src/index.ts";
+import { OutboxClient, Permanent, RetryAfter, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
 import { ordinaryIf, rareTest, test } from "../support/matrix.ts";
@@ -14,7 +14,9 @@ async function shop(engine: Parameters<typeof application>[0]) {
   const app = await application(engine);
   const outbox = app.outbox(KINDS);
   const add = async (n: number, options = {}) => outbox.enqueue(app.db, "double", { n }, options);
-  return { ...app, outbox, add };
+  const timeOut = (answer) =>
+    outbox.wait(answer, { timeout: "1ms" }).catch(({ message, hint }) => `${message}; ${hint}`);
+  return { ...app, outbox, add, timeOut };
 }
 
 /** Records how many messages each poll of this client asks for, and counts its open connections. */
@@ -145,6 +147,77 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
     const messages = await Promise.all(answers.map((each) => app.outbox.wait(each)));
     expect(new Set(messages.map(({ result }) => result))).toEqual(new Set([100]));
     expect(seen.polls).toEqual([50, 49]);
+  });
+
+  rareTest("a long chain takes a few polls, each of which serves the other waits too", async () => {
+    await using app = await shop(engine);
+    const jobs = Array.from({ length: 1_100 }, (_, n) => ({ kind: "double", body: { n }, ...REPLACE }));
+    const [first] = await app.outbox.enqueueMany(app.db, jobs);
+    await app.outbox.drain(HANDLERS);
+    const other = await app.add(1);
+
+    const seen = spyOnPolls(app.outbox);
+    const stop = new AbortController();
+    const waiting = app.outbox.wait(other, { signal: stop.signal }).catch(() => {});
+    expect((await app.outbox.wait(first)).result).toBe(2 * 1_099);
+    expect(seen.polls).toEqual([2, 2, 2]);
+    stop.abort();
+    await waiting;
+  });
+
+  test("a timeout names the status, the attempt and the last error", async () => {
+    await using app = await shop(engine);
+    const answer = await app.add(1);
+    expect(await app.timeOut(answer)).toMatch(
+      /\(pending, attempt 0\/8\): it came due .* ago, and no worker has claimed it; .* check that a worker/,
+    );
+
+    let running;
+    const double = async () => {
+      running = await app.timeOut(answer);
+      throw new Error("the depot is closed");
+    };
+    await app.outbox.drain({ double }, { on_event() {} });
+    expect(running).toContain("(delivering, attempt 1/8): a worker has claimed it; ");
+    expect(await app.timeOut(answer)).toMatch(
+      /\(pending, attempt 1\/8\): the attempt failed; retrying in \w+; last error: the depot is closed; the message is not cancelled; raise timeout/,
+    );
+  });
+
+  rareTest("or what blocks the message", async () => {
+    await using app = await shop(engine);
+    using _ = output();
+    const first = await app.add(1, { ordering_key: "k", delay: "1h" });
+    const second = await app.add(2, { ordering_key: "k" });
+    const held = await app.add(3, { deliver_to: "held" });
+    await app.outbox.hold({ deliver_to: "held" });
+    const unacked = await app.add(4, { ack_required: true, deliver_to: "consumer" });
+    const expiring = await app.add(5, { deliver_to: "down", expires_in: "40s" });
+    await app.add(6, { deliver_to: "limited" });
+    const replaced = await app.add(7, REPLACE);
+
+    let behindOlder;
+    const double = async ({ body, dispatch }) => {
+      if (dispatch.deliver_to === "down") throw new Error("down");
+      if (dispatch.deliver_to === "limited") throw new RetryAfter("1h", { pause: true });
+      if (body.n === 7) behindOlder = await app.timeOut(await app.add(8, REPLACE));
+    };
+    await app.outbox.drain({ double }, { circuit: { failures: 1, cooldown: "10s" } });
+    const behindCircuit = await app.add(9, { deliver_to: "down" });
+    const paused = await app.add(10, { deliver_to: "limited" });
+
+    expect(behindOlder).toContain(": a message that it replaces is still running");
+    expect((await app.outbox.wait(replaced)).status).toBe("delivered");
+    for (const [answer, why] of [
+      [first, /: it is due in \w+;/],
+      [second, /: an earlier message of its ordering key is unfinished;/],
+      [held, /: it is on hold;/],
+      [unacked, /: it was sent, and is not acknowledged yet;/],
+      [expiring, /: it expires in \w+, before its next attempt; last error: down;/],
+      [behindCircuit, /: the circuit breaker of its destination is open;/],
+      [paused, /: its destination is rate limited;/],
+    ] as const)
+      expect(await app.timeOut(answer)).toMatch(why);
   });
 });
 

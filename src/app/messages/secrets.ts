@@ -59,7 +59,10 @@ export function redactedPayload({
   return withoutToken(kind === ALERT_KIND ? withoutSecrets(payload, id) : payload);
 }
 
-/** Hides what is hidden in a body, and also the message's own token, which its handler knows. */
+/**
+ * Hides in a result or a progress what is hidden in a body, and also the message's own token, which
+ * its handler knows.
+ */
 export function redactedResult(result: string, ackToken: string | null): string {
   return withoutToken(ackToken === null ? result : result.replaceAll(ackToken, HIDDEN));
 }

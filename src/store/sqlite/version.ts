@@ -12,7 +12,7 @@ export const SCHEMA_VERSION: number = 7;
 export const BASELINE_REVISION: number = 7;
 
 /** The number of migrations in `schema.ts`. */
-export const SCHEMA_REVISION: number = 39;
+export const SCHEMA_REVISION: number = 40;
 
 /** The tables of the schema. A test compares them with `schema/tables.sql`. */
 export const TABLES: readonly string[] = [
@@ -33,6 +33,7 @@ export const TABLES: readonly string[] = [
   "dispatch_moving",
   "dispatch_outbox",
   "dispatch_past_holds",
+  "dispatch_progress",
   "dispatch_routes",
   "dispatch_runners",
   "dispatch_samples",

@@ -92,8 +92,12 @@ async function messageOf(
 
   const last_error = row.last_error === null ? null : errorLine(hide(row.last_error));
   const payload = redactedPayload(row);
-  const { result, result_error } = found.sequel;
-  const sequel = { ...found.sequel, result_error: result_error && hide(result_error) };
+  const { result, result_error, progress } = found.sequel;
+  const sequel = {
+    ...found.sequel,
+    result_error: result_error && hide(result_error),
+    progress: progress && redactedResult(progress, found.row.ack_token),
+  };
   const lastRetry = found.history.findLastIndex(
     ({ reason_code }) => shortReason(reason_code) === "operator_retry",
   );

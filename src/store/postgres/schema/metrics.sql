@@ -169,6 +169,7 @@ SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   DELETE FROM outbox.status_transitions WHERE entity_type = 'dispatch';
   DELETE FROM outbox.dispatch_fallbacks;
+  DELETE FROM outbox.dispatch_progress;
   PERFORM outbox.recount();
   RETURN NULL;
 END $$;

@@ -16,7 +16,7 @@ import { formatDuration } from "./duration.ts";
 import { OutboxError } from "./errors.ts";
 import { parseOrText } from "./json.ts";
 import { recurrenceOf, type ScheduleTiming } from "./recurrence.ts";
-import { type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
+import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { dueOf, EVERY_MS, messageOf, nextOf, type Owed, requestFor } from "./schedule.ts";
 import type { Schedule } from "./schedule.ts";
 import { scheduleRunId, storedScheduleKey } from "./stored_text.ts";
@@ -149,8 +149,15 @@ export interface Advanced {
   readonly request: CheckedRequest | null;
 }
 
-/** @throws if this process cannot read the schedule, for example because it lacks its time zone */
-export function advanceStored(stored: ScheduleWithPositions, time: number): Advanced {
+/**
+ * @param declared the limit that this process declares for the kind, in place of the stored one
+ * @throws if this process cannot read the schedule, for example because it lacks its time zone
+ */
+export function advanceStored(
+  stored: ScheduleWithPositions,
+  time: number,
+  declared?: AttemptLimit,
+): Advanced {
   // An interval rounds a time to the nearest millisecond, which could lie past an occurrence that
   // is not due yet. The small addend keeps a whole millisecond from being rounded down.
   const now = Math.floor(time * 1_000 + 0.001) / 1_000;
@@ -160,7 +167,7 @@ export function advanceStored(stored: ScheduleWithPositions, time: number): Adva
   // time zone may still find an occurrence between there and now.
   const unmoved = stored.positions.at(-1)?.at ?? now;
   const at = due === null ? unmoved : now;
-  const request = due === null ? null : requestFor(scheduleOf(stored), due, now);
+  const request = due === null ? null : requestFor(scheduleOf(stored, declared), due, now);
   return { timing: stored.timing, at, next_at: next, last_at: due, request };
 }
 
@@ -263,13 +270,17 @@ function timingOf(json: string, { created_at }: StoredSchedule): ScheduleTiming 
 }
 
 /** Checks the request again, because a role that may only enqueue can store any text. */
-function scheduleOf(stored: StoredSchedule): Schedule {
+function scheduleOf(stored: StoredSchedule, declared?: AttemptLimit): Schedule {
   const { name, id, kind, deliver_to, tenant_id, user_id } = stored;
   const options: StoredOptions = objectIn(stored.options);
   const { missed, replace, expires_in, ordering_key, max_attempts, retry_limit } = options;
   if (expires_in !== undefined && !(expires_in > 0)) throw invalid("expires_in is no duration");
 
-  const given = { kind, deliver_to, tenant_id, user_id, ordering_key, max_attempts, retry_limit };
+  const limit =
+    declared === undefined
+      ? { max_attempts, retry_limit }
+      : { max_attempts: declared.maxAttempts, retry_limit: declared.retryLimit };
+  const given = { kind, deliver_to, tenant_id, user_id, ordering_key, ...limit };
   const request = checkRequest(given, DEFAULT_LIMITS, stored.body);
   const timing = timingOf(stored.timing, stored);
   return { name, key: storedScheduleKey(id), timing, missed, replace, expires_in, request };

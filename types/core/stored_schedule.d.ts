@@ -13,7 +13,7 @@
  */
 import type { Dispatch } from "./dispatch.js";
 import { type ScheduleTiming } from "./recurrence.js";
-import { type CheckedRequest } from "./request.js";
+import { type AttemptLimit, type CheckedRequest } from "./request.js";
 import type { Schedule } from "./schedule.js";
 /** The longest name, in bytes of UTF-8. With a time, it fits into a `schedule_run_id`. */
 export declare const STORED_NAME_BYTES = 200;
@@ -101,8 +101,11 @@ export interface Advanced {
     /** Its message; null if there is no occurrence, or it is skipped. */
     readonly request: CheckedRequest | null;
 }
-/** @throws if this process cannot read the schedule, for example because it lacks its time zone */
-export declare function advanceStored(stored: ScheduleWithPositions, time: number): Advanced;
+/**
+ * @param declared the limit that this process declares for the kind, in place of the stored one
+ * @throws if this process cannot read the schedule, for example because it lacks its time zone
+ */
+export declare function advanceStored(stored: ScheduleWithPositions, time: number, declared?: AttemptLimit): Advanced;
 /**
  * Returns the message of a manual run. Its dedup key is no occurrence's, but lets a removal of the
  * schedule cancel it.

@@ -8,7 +8,7 @@ import type { DueQuery, DueSchedule } from "../../store/stored_schedule_queries.
 import type { AppliedChange, Look, StoredChange } from "../../store/stored_schedules.ts";
 import type { StoredKind } from "../../store/stored_schedules.ts";
 import type { SourceDeps } from "../deps.ts";
-import type { Plan } from "../plan.ts";
+import { type Plan, routeOf } from "../plan.ts";
 import { failure, type TaskContext, writeInParts } from "./maintenance.ts";
 
 /** The most schedules in one commit. A claim follows each batch, and the event loop gets a turn. */
@@ -55,7 +55,7 @@ export async function fireStoredSchedules(
 
   const planned = due.map((schedule): Planned => {
     try {
-      return { schedule, change: changeOf(schedule, queries, present) };
+      return { schedule, change: changeOf(schedule, queries, plan, present) };
     } catch (error) {
       return { schedule, change: failed(schedule, error) };
     }
@@ -87,6 +87,7 @@ interface Planned {
 function changeOf(
   schedule: DueSchedule,
   queries: readonly DueQuery[],
+  plan: Plan,
   present: Present,
 ): StoredChange {
   const look = lookAt(schedule, present);
@@ -95,7 +96,9 @@ function changeOf(
   // After an edit, its position may still have the former kind. Postponing corrects that.
   const isOurs = queries.some(({ kind }) => kind === schedule.kind);
   if (!isOurs) return { ...look, action: "postpone", retry_at: present.now, error: null };
-  return { ...look, action: "advance", ...advanceStored(schedule, present.now) };
+
+  const limit = routeOf(plan, schedule.kind)?.declaredLimit;
+  return { ...look, action: "advance", ...advanceStored(schedule, present.now, limit) };
 }
 
 /** Returns for how long the schedule has owed an occurrence. One that cannot be read always has. */

@@ -4,7 +4,8 @@
  * 1. A schedule and its positions are separate rows. Applications write the schedule and runners
  *    the positions, so neither ever changes a row that the other has changed.
  * 2. A new schedule gets its first position, which says when a runner must look at it. An edit of
- *    its times or kind, or the end of a pause, adds another position that is due at once.
+ *    its times, or the end of a pause, adds another position that is due at once. So does an edit
+ *    of its kind, which only release 0.14.0 can make.
  * 3. A runner that looks at a schedule takes each position for a runner's entry of schedule.ts, and
  *    so finds the occurrence that is owed by the same rule. One commit enqueues that occurrence,
  *    and merges the positions into the first.

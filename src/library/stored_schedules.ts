@@ -22,6 +22,7 @@ export interface StoredScheduleOptions extends Omit<ScheduleOptions, "kind" | "b
   readonly timezone?: string | undefined;
   /** The tenant of the schedule and of its messages. An edit cannot change it. */
   readonly tenant_id?: string | null | undefined;
+  /** The user of the schedule and of its messages. An edit keeps it if omitted; null removes it. */
   readonly user_id?: string | null | undefined;
 }
 
@@ -72,11 +73,13 @@ export function storeSchedule(
   return within(backend.join(tx), (joined) => {
     checkName("schedule", name);
     const schedule = checkedSchedule(name, options, kinds);
+    const keepsUser = options.user_id === undefined;
     const store = (to: Joined): StoredScheduleAnswer | Promise<StoredScheduleAnswer> =>
       then(
-        withLibraryHints(() => to.storeSchedule(writeOf(schedule, kinds))),
+        withLibraryHints(() => to.storeSchedule(writeOf(schedule, keepsUser, kinds))),
         (outcome) => {
           if (outcome === "other tenant") throw otherTenant(name);
+          if (outcome === "other kind") throw otherKind(name);
           return { outcome };
         },
       );
@@ -103,12 +106,13 @@ function checkedSchedule(name: string, options: Given, kinds: Kinds | undefined)
   }
 }
 
-function writeOf(schedule: Schedule, kinds: Kinds | undefined): ScheduleWrite {
+function writeOf(schedule: Schedule, keepsUser: boolean, kinds: Kinds | undefined): ScheduleWrite {
   const { timing, request } = schedule;
   const first_after = HERE.clock.now() - ("cron" in timing ? CLOCK_TOLERANCE_S : 0);
   const assumed = request.assumes_handler ? "assumed" : null;
   return {
     ...definitionOf(schedule),
+    keeps_user: keepsUser,
     id: HERE.entropy.id(),
     first_at: firstOccurrence(timing, first_after),
     first_after,
@@ -120,6 +124,13 @@ function otherTenant(name: string): OutboxError {
   return bad(
     `schedule ${JSON.stringify(name)} exists with another tenant_id`,
     "put the tenant ID in the name; to give a schedule another tenant, unschedule it first",
+  );
+}
+
+function otherKind(name: string): OutboxError {
+  return bad(
+    `schedule ${JSON.stringify(name)} exists with another kind`,
+    "put the kind in the name; to free the name, unschedule it first in the same transaction",
   );
 }
 

@@ -5,8 +5,10 @@
 import type { Reservation } from "../core/reservation.ts";
 import type { Advanced, ScheduleDefinition } from "../core/stored_schedule.ts";
 
-/** A schedule as an application writes it. The fields of its own apply only if it is new. */
+/** A schedule as an application writes it. Its ID and first occurrence apply only if it is new. */
 export interface ScheduleWrite extends ScheduleDefinition {
+  /** Set if `user_id` was omitted, so that an edit leaves the stored one. */
+  readonly keeps_user: boolean;
   readonly id: string;
   /** Its first occurrence after `first_after`, by the application's clock. */
   readonly first_at: number;
@@ -14,7 +16,8 @@ export interface ScheduleWrite extends ScheduleDefinition {
   readonly reserves: Reservation | null;
 }
 
-export type WriteOutcome = "created" | "changed" | "unchanged" | "other tenant";
+/** The last two are refusals. The tenant is compared first, so that its kind stays unknown. */
+export type WriteOutcome = "created" | "changed" | "unchanged" | "other tenant" | "other kind";
 
 /** A kind that has stored schedules, and when a runner must next look at one of them. */
 export interface StoredKind {

@@ -106,6 +106,51 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(namesOf(await outbox.schedules())).toEqual(["nobody's", "theirs"]);
   });
 
+  test("a name keeps its kind until it is unscheduled", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const sync = { ...daily, kind: "sync" };
+    await outbox.schedule(app.db, "s", daily);
+    await outbox.schedule(app.db, "theirs", { ...daily, tenant_id: "other" });
+    const before = await outbox.schedules();
+
+    await app.sql("BEGIN");
+    await expect((async () => outbox.schedule(app.db, "s", sync))()).rejects.toMatchObject({
+      kind: "data",
+      message: 'schedule "s" exists with another kind',
+      hint: expect.stringContaining("unschedule it first in the same transaction"),
+    });
+    expect(await errorOf(() => outbox.schedule(app.db, "theirs", sync))).toMatch(/tenant_id$/);
+    expect(await outbox.schedule(app.db, "s", daily)).toEqual({ outcome: "unchanged" });
+    await app.sql("COMMIT");
+    expect(await outbox.schedules()).toEqual(before);
+    expect(await outbox.release("sync")).toBe(false);
+
+    await app.sql("BEGIN");
+    await outbox.unschedule(app.db, "s");
+    expect(await outbox.schedule(app.db, "s", sync)).toEqual({ outcome: "created" });
+    await app.sql("COMMIT");
+    expect(await outbox.schedules({ name: "s" })).toMatchObject([{ kind: "sync" }]);
+  });
+
+  test("an edit keeps the user unless it names another or null", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    for (const [edit, outcome, user_id] of [
+      [{ user_id: "ann" }, "created", "ann"],
+      [{}, "unchanged", "ann"],
+      [{ text: "new", user_id: undefined }, "changed", "ann"],
+      [{ user_id: null }, "changed", null],
+      [{}, "unchanged", null],
+      [{ user_id: "bob" }, "changed", "bob"],
+      [{ paused: true }, "changed", "bob"],
+    ]) {
+      expect(await outbox.schedule(app.db, "s", { ...daily, ...edit })).toEqual({ outcome });
+      expect(await outbox.schedules()).toMatchObject([{ user_id }]);
+    }
+    expect(await outbox.purge({ user_id: "bob" })).toMatchObject({ schedules: 1 });
+  });
+
   test("a mistake is refused when it is written, and nothing is stored", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ digest: { body: schemaOf(needsUser) } });
@@ -185,13 +230,33 @@ describe.each([...ENGINES])("%s", (engine) => {
 test("on SQLite, an unchanged schedule needs no write lock, and the calls are synchronous", async () => {
   await using app = await application("sqlite");
   const outbox = app.outbox({ digest: {} });
-  expect(outbox.schedule(app.db, "s", daily)).toEqual({ outcome: "created" });
+  expect(outbox.schedule(app.db, "s", { ...daily, user_id: "7" })).toEqual({ outcome: "created" });
   await app.sql("PRAGMA query_only = ON");
   expect(outbox.schedule(app.db, "s", { ...daily, timezone: "UTC", paused: false })).toEqual({
     outcome: "unchanged",
   });
   await app.sql("PRAGMA query_only = OFF");
   expect(outbox.unschedule(app.db, "s")).toBe(true);
+});
+
+test("on SQLite, the kind and the user also stay in an asynchronous transaction", async () => {
+  await using app = await application("sqlite");
+  const outbox = app.outbox();
+  const prisma = {
+    $queryRawUnsafe: async (sql, ...values) => {
+      const statement = app.db.prepare(sql);
+      return statement.reader === false ? (statement.run(...values), []) : statement.all(...values);
+    },
+  };
+
+  await app.sql("BEGIN");
+  await outbox.schedule(prisma, "s", { ...daily, user_id: "7" });
+  const sync = { ...daily, kind: "sync" };
+  expect(await errorOf(() => outbox.schedule(prisma, "s", sync))).toMatch(/another kind$/);
+  expect(await outbox.schedule(prisma, "s", daily)).toEqual({ outcome: "unchanged" });
+  await outbox.schedule(prisma, "s", { ...daily, paused: true });
+  await app.sql("COMMIT");
+  expect(await outbox.schedules()).toMatchObject([{ kind: "digest", user_id: "7", paused: true }]);
 });
 
 rareTest("on PostgreSQL, a slow validation stores nothing after a rollback", async () => {

@@ -1,6 +1,7 @@
 /** Stored schedules beside an application's open transactions, and under each role. */
 import { describe, expect } from "bun:test";
 import { grant } from "../../src/store/postgres/grants.ts";
+import { until } from "../fixtures/library.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, Session } from "../fixtures/postgres/database.ts";
 import { Cron, own } from "../fixtures/store/cron.ts";
@@ -29,7 +30,7 @@ const reasons = async (world: PostgresWorld): Promise<string[]> =>
 describe("an open transaction", () => {
   test("that repeats a schedule has written and locked nothing", async () => {
     await using world = await PostgresWorld.open();
-    await schedulesOf(world).store("s", HOURLY, { reserves: "assumed" });
+    await schedulesOf(world).store("s", { ...HOURLY, user_id: "7" }, { reserves: "assumed" });
     await schedulesOf(world).store("t", { ...HOURLY, kind: "t" }, { reserves: "confirmed" });
     const tx = await world.begin();
     await tx.run("SET TRANSACTION READ ONLY");
@@ -70,6 +71,35 @@ describe("an open transaction", () => {
     expect(await errors()).toContain("an open transaction has locked");
     await tx.run("COMMIT");
     expect(await fired(world, 1)).toEqual(["a"]);
+  });
+
+  /** Makes a second call wait for a transaction, and returns its outcome after the commit. */
+  async function behind(world: PostgresWorld, first: (it) => Promise<unknown>, options: object) {
+    const [one, other] = [await world.begin(), await world.begin()];
+    const pid = await other.value<number>("SELECT pg_backend_pid()");
+    await first(schedulesOf(world, one));
+    const outcome = schedulesOf(world, other).store("s", options);
+    await until(() => world.db.value(`SELECT pg_blocking_pids(${pid}) <> '{}'`));
+    await one.run("COMMIT");
+    return outcome.finally(() => other.run("COMMIT"));
+  }
+
+  test("that takes a name makes a waiting call of another kind fail", async () => {
+    await using world = await PostgresWorld.open();
+    const sync = { ...HOURLY, kind: "sync" };
+    expect(await behind(world, (it) => it.store("s", HOURLY), sync)).toBe("other kind");
+
+    const replace = (it) => it.remove("s").then(() => it.store("s", sync));
+    expect(await behind(world, replace, { every: "2h" })).toBe("other kind");
+    expect(await world.store.storedSchedule("s")).toMatchObject({ kind: "sync", revision: 1 });
+  });
+
+  test("that changes the user keeps it against a waiting edit that omits the user", async () => {
+    await using world = await PostgresWorld.open();
+    await schedulesOf(world).store("s", { ...HOURLY, user_id: "ann" });
+    const toBob = (it) => it.store("s", { ...HOURLY, user_id: "bob" });
+    expect(await behind(world, toBob, { every: "2h" })).toBe("changed");
+    expect(await world.store.storedSchedule("s")).toMatchObject({ user_id: "bob" });
   });
 
   rareTest("that has locked more than a batch does not keep a runner from the others", async () => {

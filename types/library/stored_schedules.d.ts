@@ -5,6 +5,7 @@ export interface StoredScheduleOptions extends Omit<ScheduleOptions, "kind" | "b
     readonly timezone?: string | undefined;
     /** The tenant of the schedule and of its messages. An edit cannot change it. */
     readonly tenant_id?: string | null | undefined;
+    /** The user of the schedule and of its messages. An edit keeps it if omitted; null removes it. */
     readonly user_id?: string | null | undefined;
 }
 /** A body that can be empty may be omitted. */

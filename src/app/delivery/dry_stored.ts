@@ -42,7 +42,7 @@ export async function predictStored(
     const bodyLength = schedules.reduce((sum, { body }) => sum + body.length, 0);
     isCut ||= positions >= MOST_OF_KIND || bodyLength >= MOST_BODY_LENGTH;
 
-    // After an edit of its kind, a schedule is found under both kinds.
+    // After 0.14.0 has changed its kind, a schedule is found under both kinds.
     for (const schedule of schedules.filter((each) => each.kind === kind)) {
       const advanced = orNull(() => advanceStored(schedule, now));
       const isOurs = routeOf(plan, kind) !== null && !isForHandler(reserved, schedule);

@@ -93,7 +93,7 @@ function changeOf(
   const look = lookAt(schedule, present);
   if (schedule.name === null) return { ...look, action: "remove" };
 
-  // After an edit, its position may still have the former kind. Postponing corrects that.
+  // After an edit by 0.14.0, its position may still have a former kind. Postponing corrects that.
   const isOurs = queries.some(({ kind }) => kind === schedule.kind);
   if (!isOurs) return { ...look, action: "postpone", retry_at: present.now, error: null };
 

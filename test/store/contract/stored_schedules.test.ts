@@ -27,6 +27,11 @@ async function after(world: World, seconds: number, ...runners: Cron[]): Promise
 
 const listed = async (world: World) => (await world.store.storedSchedules({ limit: 9 }))[0];
 
+/** Release 0.14.0 could change the kind of a schedule. */
+const changeKind = (world: World, kind: string) =>
+  world.sql(`UPDATE dispatch_stored_schedules
+    SET kind = '${kind}', deliver_to = '${kind}', revision = revision + 1, updated_at = ${world.now}`);
+
 forEachEngine((open, engine) => {
   async function start(dispatch: object = own("default")) {
     const world = await open();
@@ -216,7 +221,7 @@ forEachEngine((open, engine) => {
       await it.store("s", daily(9));
       expect(await after(world, 60, cron)).toEqual([]);
 
-      await it.store("s", daily(9, { kind: "other" }));
+      await changeKind(world, "other");
       expect(await after(world, 60, cron)).toEqual([]);
       expect(await after(world, 23 * HOUR, cron)).toEqual(["s 02T09:00"]);
     });
@@ -226,7 +231,6 @@ forEachEngine((open, engine) => {
       ["to times that include it", daily("9,12"), ["s 01T09:00"]],
       ["to times that include it and a later one", daily("9,10"), ["s 01T09:00"]],
       ["to other times", daily(8), []],
-      ["of the kind", daily(9, { kind: "other" }), ["s 01T09:00"]],
     ])("%s decides on an occurrence that was missed before", async (_, edit, sent) => {
       await using it = await start();
       await it.store("s", daily(9));
@@ -235,11 +239,27 @@ forEachEngine((open, engine) => {
       expect(await after(it.world, 60, it.cron, it.cron)).toEqual(sent);
     });
 
-    rareTest("of the kind takes the schedule from the runners of the former kind", async () => {
+    test("that omits the user leaves later occurrences to that user", async () => {
+      await using it = await start();
+      await it.store("s", daily(9, { user_id: "ann" }));
+      await it.store("s", daily(10));
+      expect(await after(it.world, 10 * HOUR, it.cron)).toEqual(["s 01T10:00"]);
+      expect(it.cron.sent).toMatchObject([{ user_id: "ann" }]);
+    });
+
+    rareTest("of the kind by 0.14.0 keeps an occurrence that was missed before", async () => {
+      await using it = await start();
+      await it.store("s", daily(9));
+      await it.world.advanceClock(10 * HOUR);
+      await changeKind(it.world, "other");
+      expect(await after(it.world, 60, it.cron, it.cron)).toEqual(["s 01T09:00"]);
+    });
+
+    rareTest("of the kind by 0.14.0 takes it from the runners of the former kind", async () => {
       await using it = await start({ routes: { k: own("k") } });
       const { world, cron } = it;
       await it.store("s", daily(9));
-      await it.store("s", daily(9, { kind: "other" }));
+      await changeKind(world, "other");
       expect(await after(world, 10 * HOUR, cron)).toEqual([]);
       expect(await listed(world)).toMatchObject({ last_at: null, error: null });
       expect(await after(world, 1, new Cron(world, own("default")))).toEqual(["s 01T09:00"]);

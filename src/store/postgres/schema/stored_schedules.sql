@@ -90,7 +90,7 @@ BEGIN
 END $$;
 
 -- Stores a `ScheduleWrite` of ../../stored_schedules.ts, and returns a `WriteOutcome`. The name of
--- another tenant is no error, which would abort the application's transaction.
+-- another tenant or kind is no error, which would abort the application's transaction.
 CREATE FUNCTION outbox.store_schedule(given jsonb) RETURNS text LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -104,6 +104,7 @@ DECLARE
     'options ' || outbox.text_problem(n.options, 8192, 'bytes'),
     'first_at ' || outbox.time_problem(n.first_at));
   o outbox.dispatch_stored_schedules;
+  new_user text;
   outcome text;
 BEGIN
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
@@ -130,14 +131,20 @@ BEGIN
     END IF;
 
     IF o.tenant_id IS DISTINCT FROM n.tenant_id THEN RETURN 'other tenant'; END IF;
-    IF (o.kind, o.deliver_to, o.user_id, o.timing, o.paused, o.options, o.body)
-      IS NOT DISTINCT FROM (n.kind, n.deliver_to, n.user_id, n.timing, n.paused, n.options, n.body)
+    IF o.kind <> n.kind THEN
+      -- Release 0.14.0 sends no `keeps_user`, and takes any outcome but 'other tenant' for success.
+      RETURN CASE WHEN given ? 'keeps_user' THEN 'other kind' ELSE 'other tenant' END;
+    END IF;
+
+    new_user := CASE WHEN (given ->> 'keeps_user')::boolean THEN o.user_id ELSE n.user_id END;
+    IF (o.deliver_to, o.user_id, o.timing, o.paused, o.options, o.body)
+      IS NOT DISTINCT FROM (n.deliver_to, new_user, n.timing, n.paused, n.options, n.body)
     THEN
       outcome := 'unchanged';
     ELSE
       PERFORM outbox.require_own_schedule(o.stored_by);
       UPDATE outbox.dispatch_stored_schedules
-      SET kind = n.kind, deliver_to = n.deliver_to, user_id = n.user_id, timing = n.timing,
+      SET deliver_to = n.deliver_to, user_id = new_user, timing = n.timing,
         paused = n.paused, options = n.options, body = n.body, body_length = length(n.body),
         revision = revision + 1, updated_at = now,
         resumed_at = CASE WHEN n.paused < paused THEN now ELSE resumed_at END

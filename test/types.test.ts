@@ -5,7 +5,7 @@ import { Reader } from "./docs/reader.ts";
 /** Calls the methods of a client, and knows what each gives. */
 const PROGRAM = `
 import { Database } from "bun:sqlite";
-import { type AckOutcome, type Admin, type Answer, type Begun, type Changed, type ChangeMessages, type Dispatch, type EnqueueRequest, type ErrorKind, type Filter, type Id, type InboxClaim, type Listed, type ListFilter, type MessageFilter, type OperatorOptions, type OperatorOutcome, OutboxClient, OutboxError, type OutboxRetryOptions, type RevivalOptions, type Status, type TenantMessages, type Trouble, type Worker } from "outbox";
+import { type AckOutcome, type Admin, type Answer, type AsyncTransaction, type Begun, type Changed, type ChangeMessages, type Dispatch, type EnqueueRequest, type ErrorKind, type Filter, type Id, type InboxClaim, type Listed, type ListFilter, type MessageFilter, type OperatorOptions, type OperatorOutcome, OutboxClient, OutboxError, type OutboxRetryOptions, type RevivalOptions, type Status, type TenantMessages, type Trouble, typed, type Worker } from "outbox";
 
 export type All = [AckOutcome, Answer, EnqueueRequest, Filter, Id, Listed, ListFilter, OperatorOptions, OperatorOutcome, RevivalOptions];
 export const kinds = (kind: Trouble, other: ErrorKind): [ErrorKind, Trouble] => [kind, other];
@@ -34,6 +34,23 @@ try {
 } catch (error) {
   if (error instanceof OutboxError) console.log(error.kind, error.hint);
 }
+declare const tx: AsyncTransaction;
+const shop = new OutboxClient(db, { kinds: { paid: { body: typed<{ order: number; by?: "card" | "cash" }>() }, note: {} } });
+for (const entry of await shop.schedules()) {
+  const { name, ...rest } = entry;
+  for (const stored of [shop.schedule(db, name, entry), shop.schedule(db, name, { ...entry, paused: true }), shop.schedule(db, "copy", { ...rest, text: "hi", user_id: undefined }), outbox.schedule(db, name, { ...entry, cron: null, every: "1h" })]) console.log(stored.outcome);
+  void shop.schedule(tx, name, { ...entry, paused: true }).then(({ outcome }) => outcome);
+  // @ts-expect-error: the option is misspelt
+  shop.schedule(db, name, { ...entry, pasued: true });
+}
+shop.schedule(db, "s", { kind: "paid", body: { order: 7, by: "card" }, cron: "@daily", every: null, missed: null });
+shop.schedule(db, "s", { kind: "note", body: null, cron: "@daily" });
+// @ts-expect-error: the body has no such field
+shop.schedule(db, "s", { kind: "paid", body: { order: 7, bye: "card" }, cron: "@daily" });
+// @ts-expect-error: the kind needs a body
+shop.schedule(db, "s", { kind: "paid", body: null, cron: "@daily" });
+// @ts-expect-error: the kind is not declared
+shop.schedule(db, "s", { kind: "typo", body: {}, cron: "@daily" });
 export const parts: [Admin, TenantMessages, Worker, ChangeMessages<OutboxRetryOptions>] = [outbox, outbox.forTenant("acme"), outbox.work({ k() {} }), outbox.retry];
 console.log(status, delivered, seqs, answers, acked, dead);
 `;

@@ -16,10 +16,15 @@ import { declaresHandler, kindOf } from "./kinds.ts";
 import type { ClientParts } from "./parts.ts";
 import { fieldsOf, SCHEDULE_OPTIONS } from "./schedules.ts";
 
-/** What a stored schedule has besides its kind and body. It needs either `cron` or `every`. */
-export interface StoredScheduleOptions extends Omit<ScheduleOptions, "kind" | "body"> {
+type OrNull<Options> = { readonly [Key in keyof Options]: Options[Key] | null };
+
+/**
+ * What a stored schedule has besides its kind and body. It needs either `cron` or `every`. An
+ * option that is null is unset.
+ */
+export interface StoredScheduleOptions extends OrNull<Omit<ScheduleOptions, "kind" | "body">> {
   /** The zone of `cron`; UTC by default. */
-  readonly timezone?: string | undefined;
+  readonly timezone?: string | null | undefined;
   /** The tenant of the schedule and of its messages. An edit cannot change it. */
   readonly tenant_id?: string | null | undefined;
   /** The user of the schedule and of its messages. An edit keeps it if omitted; null removes it. */
@@ -28,7 +33,9 @@ export interface StoredScheduleOptions extends Omit<ScheduleOptions, "kind" | "b
 
 /** A body that can be empty may be omitted. */
 type BodyField<Body> =
-  Partial<Body> extends Body ? { readonly body?: Body | undefined } : { readonly body: Body };
+  Partial<Body> extends Body
+    ? { readonly body?: Body | null | undefined }
+    : { readonly body: Body };
 
 /** A schedule for `outbox.schedule`. */
 export type NewStoredSchedule<
@@ -37,6 +44,20 @@ export type NewStoredSchedule<
 > = Name extends unknown
   ? StoredScheduleOptions & { readonly kind: Name } & BodyField<KindBody<K[Name]>>
   : never;
+
+/** The fields of a listed schedule that are no options. */
+type ReportedField = Exclude<
+  keyof ListedStoredSchedule,
+  keyof StoredScheduleOptions | "kind" | "body"
+>;
+
+/**
+ * An entry of `outbox.schedules` for `outbox.schedule`, with or without changes. Its kind and body
+ * are checked only at run time. It needs `created_at`, which tells it from a new schedule.
+ */
+export type EditedStoredSchedule = StoredScheduleOptions &
+  Pick<ListedStoredSchedule, "kind" | "body" | "created_at"> &
+  Partial<Pick<ListedStoredSchedule, ReportedField>>;
 
 /** What `outbox.schedule` returns. */
 export interface StoredScheduleAnswer {
@@ -55,10 +76,21 @@ export interface StoredScheduleFilter {
   readonly after?: string | undefined;
 }
 
-type Given = ScheduleOptions & StoredScheduleOptions;
+type Given = StoredScheduleOptions & { readonly kind: string; readonly body?: unknown };
 
 /** The request checks these two. */
 const OPTIONS = { ...SCHEDULE_OPTIONS, tenant_id: () => null, user_id: () => null };
+
+const REPORTED: Readonly<Record<ReportedField, true>> = {
+  name: true,
+  created_at: true,
+  updated_at: true,
+  next_at: true,
+  due_at: true,
+  last_at: true,
+  last_message: true,
+  error: true,
+};
 
 /** How far the application's clock may be ahead of the server's without costing a runner a look. */
 const CLOCK_TOLERANCE_S = 60;
@@ -91,8 +123,10 @@ export function storeSchedule(
   });
 }
 
-function checkedSchedule(name: string, options: Given, kinds: Kinds | undefined): Schedule {
+function checkedSchedule(name: string, given: Given, kinds: Kinds | undefined): Schedule {
   try {
+    // Without a kind, `name` may be a job's name from another queue, and the check says so.
+    const options = (given?.kind === undefined ? given : optionsIn(given)) as ScheduleOptions;
     checkOptions("its options", options, OPTIONS, STORED_SCHEDULE_COUNTERPARTS);
     // Workers may be in different zones, also on SQLite.
     const { timezone = "UTC" } = options;
@@ -104,6 +138,15 @@ function checkedSchedule(name: string, options: Given, kinds: Kinds | undefined)
       error.libraryHint ?? error.hint,
     );
   }
+}
+
+/** Drops the options that are null, and what a listed schedule reports. Unknown keys stay. */
+function optionsIn(given: Given): object {
+  const entries = Object.entries(given).filter(([key, value]) => {
+    const isUnset = value === null && Object.hasOwn(OPTIONS, key);
+    return !isUnset && !Object.hasOwn(REPORTED, key);
+  });
+  return Object.fromEntries(entries);
 }
 
 function writeOf(schedule: Schedule, keepsUser: boolean, kinds: Kinds | undefined): ScheduleWrite {

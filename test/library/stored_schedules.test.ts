@@ -4,7 +4,7 @@ import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { sleep } from "../fixtures/output.ts";
 import { rareTest, test } from "../support/matrix.ts";
 
-const daily = { kind: "digest", cron: "0 9 * * *" };
+const daily = { kind: "digest", cron: "0 9 * * *" } as const;
 const namesOf = (all) => all.map(({ name }) => name);
 const schemaOf = (validate) => ({ "~standard": { validate } });
 const needsUser = (value) => (value.user ? { value } : { issues: [{ message: "needs a user" }] });
@@ -151,6 +151,58 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.purge({ user_id: "bob" })).toMatchObject({ schedules: 1 });
   });
 
+  test("an entry of the list is unchanged when it is stored again", async () => {
+    await using app = await application(engine);
+    // A handler gets this schema's output, which would not be a valid input.
+    const toCount = ({ n = "" }) =>
+      typeof n === "string" ? { value: { n: n.length } } : { issues: [{ message: "no text" }] };
+    const outbox = app.outbox({
+      digest: { body: schemaOf(toCount) },
+      poll: { deliver_to: "api", expires_in: "2h", retry_for: "1d" },
+    });
+    const body = { z: null, 2: [1.5e300, {}], at: new Date(0), n: "é\0\ud800".repeat(20_000) };
+    for (const [at, options] of [
+      daily,
+      { ...daily, cron: "5/15 9 * JANUARY monday", timezone: "Asia/Tokyo", paused: true },
+      { ...daily, cron: "@weekly", missed: "skip", replace: true, expires_in: "1.5 weeks" },
+      { ...daily, to: "me", ordering_key: "o", user_id: "7", text: "hi", body },
+      { kind: "poll", every: "90500ms", timezone: "Asia/Tokyo" },
+      { kind: "poll", every: "1d", deliver_to: "poll", expires_in: "1s" },
+    ].entries())
+      await outbox.schedule(app.db, `s${at}`, { ...options, tenant_id: at < 2 ? null : "acme" });
+
+    const entries = await outbox.schedules();
+    const ofTenant = await outbox.forTenant("acme").schedules();
+    for (const entry of [...entries, ...JSON.parse(JSON.stringify(entries)), ...ofTenant])
+      expect(await outbox.schedule(app.db, entry.name, entry)).toEqual({ outcome: "unchanged" });
+    const timeless = (all) => all.map((entry) => ({ ...entry, next_at: 0, due_at: 0 }));
+    expect(timeless(await outbox.schedules())).toEqual(timeless(entries));
+  });
+
+  test("an entry of the list can be paused, edited and copied", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const options = { ...daily, body: { n: 1 }, timezone: "Asia/Tokyo", user_id: "7" };
+    await outbox.schedule(app.db, "s", { ...options, expires_in: "1h" });
+    const [entry] = await outbox.schedules();
+
+    const state = { created_at: 1, last_at: 2, due_at: 3, error: "locked" };
+    await outbox.schedule(app.db, "s", { ...entry, ...state, paused: true });
+    await outbox.schedule(app.db, "t", { ...entry, to: "me", cron: null, every: "1h" });
+    const unset = Object.fromEntries([...Object.keys(entry), "text", "to"].map((it) => [it, null]));
+    await outbox.schedule(app.db, "u", { ...unset, ...daily });
+
+    expect(await outbox.schedules()).toMatchObject([
+      { ...options, paused: true, created_at: entry.created_at, last_at: null, error: null },
+      { name: "t", deliver_to: "me", every: "1h", expires_in: "1h", user_id: "7", paused: false },
+      { name: "u", deliver_to: "digest", timezone: "UTC", body: {}, missed: "latest" },
+    ]);
+    for (const pasued of [true, null])
+      expect(await errorOf(() => outbox.schedule(app.db, "s", { ...entry, pasued }))).toContain(
+        'unknown key "pasued"',
+      );
+  });
+
   test("a mistake is refused when it is written, and nothing is stored", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ digest: { body: schemaOf(needsUser) } });
@@ -163,6 +215,10 @@ describe.each([...ENGINES])("%s", (engine) => {
       ["s", { ...valid, timezone: "Berlin" }, 'unknown time zone "Berlin"'],
       ["s", { ...valid, cron: undefined, every: "1d", timezone: "Europe/London" }, "use cron"],
       ["s", { ...valid, pattern: "* * * * *" }, 'unknown key "pattern"'],
+      ["s", { name: "digest", cron: "@daily" }, 'unknown key "name"'],
+      ["s", { ...valid, kind: null }, "kind must be a string"],
+      ["s", { ...valid, cron: null }, "needs cron or every"],
+      ["s", null, "must be an object"],
       ["s", { ...valid, tenant_id: 7 }, "tenant_id must be a string"],
       ["s", undefined, "must be an object"],
       ["é".repeat(101), valid, "has 202 bytes; the limit is 200"],

@@ -1,8 +1,15 @@
+import type { ListedStoredSchedule } from "../core/stored_schedule.js";
 import type { KindBody, Kinds, ScheduleOptions } from "./api.js";
-/** What a stored schedule has besides its kind and body. It needs either `cron` or `every`. */
-export interface StoredScheduleOptions extends Omit<ScheduleOptions, "kind" | "body"> {
+type OrNull<Options> = {
+    readonly [Key in keyof Options]: Options[Key] | null;
+};
+/**
+ * What a stored schedule has besides its kind and body. It needs either `cron` or `every`. An
+ * option that is null is unset.
+ */
+export interface StoredScheduleOptions extends OrNull<Omit<ScheduleOptions, "kind" | "body">> {
     /** The zone of `cron`; UTC by default. */
-    readonly timezone?: string | undefined;
+    readonly timezone?: string | null | undefined;
     /** The tenant of the schedule and of its messages. An edit cannot change it. */
     readonly tenant_id?: string | null | undefined;
     /** The user of the schedule and of its messages. An edit keeps it if omitted; null removes it. */
@@ -10,7 +17,7 @@ export interface StoredScheduleOptions extends Omit<ScheduleOptions, "kind" | "b
 }
 /** A body that can be empty may be omitted. */
 type BodyField<Body> = Partial<Body> extends Body ? {
-    readonly body?: Body | undefined;
+    readonly body?: Body | null | undefined;
 } : {
     readonly body: Body;
 };
@@ -18,6 +25,13 @@ type BodyField<Body> = Partial<Body> extends Body ? {
 export type NewStoredSchedule<K extends Kinds = Kinds, Name extends keyof K & string = keyof K & string> = Name extends unknown ? StoredScheduleOptions & {
     readonly kind: Name;
 } & BodyField<KindBody<K[Name]>> : never;
+/** The fields of a listed schedule that are no options. */
+type ReportedField = Exclude<keyof ListedStoredSchedule, keyof StoredScheduleOptions | "kind" | "body">;
+/**
+ * An entry of `outbox.schedules` for `outbox.schedule`, with or without changes. Its kind and body
+ * are checked only at run time. It needs `created_at`, which tells it from a new schedule.
+ */
+export type EditedStoredSchedule = StoredScheduleOptions & Pick<ListedStoredSchedule, "kind" | "body" | "created_at"> & Partial<Pick<ListedStoredSchedule, ReportedField>>;
 /** What `outbox.schedule` returns. */
 export interface StoredScheduleAnswer {
     readonly outcome: "created" | "changed" | "unchanged";

@@ -134,19 +134,23 @@ test("a result has the type of its schema's output as JSON, and older programs s
     const db = new Database();
     const outbox = new OutboxClient(db, { kinds: {
       sum: { result: typed<number>() }, parse: { result: parsed }, tree: { result: typed<Tree>() },
-      plain: {}, loose: { body: typed() } } });
+      plain: {}, loose: { body: typed() }, fail: { result: typed<[Failure, Post]>() } } });
+    declare class Failure extends Error { toJSON(): { token: string } }
+    interface Post { name: string; message: string; id: number }
 
     const sum = await outbox.wait(outbox.enqueue(db, "sum", {}), { timeout: "1s" });
     const parse = await outbox.wait(outbox.enqueue(db, "parse", {}));
     const tree: Tree | undefined = (await outbox.wait(outbox.enqueue(db, "tree", {}))).result;
     const many = await Promise.all(outbox.enqueueMany(db, [{ kind: "sum", body: {} }]).map((each) => outbox.wait(each)));
     const byId = await outbox.wait(sum.id);
+    const fail = await outbox.forTenant("acme").wait(outbox.enqueue(db, "fail", {}));
     export const checks: [
       Same<typeof sum.result, number | undefined>,
       Same<typeof parse.result, { at: string; pair: [number, string]; note?: string } | undefined>,
       Same<(typeof many)[number]["result"], number | undefined>,
       Same<typeof byId.result, unknown>,
-    ] = [true, true, true, true];
+      Same<typeof fail.result, [{ name: string; message: string }, Post] | undefined>,
+    ] = [true, true, true, true, true];
 
     export const handlers: Handlers<typeof outbox> = {
       sum: async () => 1, parse: () => "text", plain: () => new Response(), loose: ({ body }) => Object.keys(body) };

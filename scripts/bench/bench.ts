@@ -42,6 +42,8 @@
  *                                       1 SQLite, 2 PostgreSQL, with its throughput
  *   npm run bench -- results            a worker without results, against the commit before them:
  *                                       1 SQLite, 2 PostgreSQL; the delay of wait: 3 and 4
+ *   npm run bench -- progress           a worker without progress, against the commit before it:
+ *                                       1 SQLite, 2 PostgreSQL; its commits and delay: 3 and 4
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- stored             stored schedules on SQLite and PostgreSQL:
  *                                       1 and 2 many due at once, 3 and 4 many that are not due
@@ -103,6 +105,7 @@ import { statusOfFile, statusOfServer } from "./status.ts";
 import { tenantsOfFile, tenantsOfServer } from "./tenants.ts";
 import { workerCosts } from "./jobs/cpu.ts";
 import { BEFORE_RESULTS, waitDelays } from "./results/delays.ts";
+import { BEFORE_PROGRESS, progressReports } from "./progress/reports.ts";
 import { enqueueCost } from "./plain_enqueue.ts";
 import { turnCosts } from "./turns.ts";
 import { unrouted } from "./unrouted.ts";
@@ -247,6 +250,11 @@ const RESULTS = ENGINES.flatMap((engine, at): Measurement[] => [
   { goals: [at + 3], measure: (place) => waitDelays(at + 3, engine, place, 5 * ROUNDS) },
 ]);
 
+const PROGRESS = ENGINES.flatMap((engine, at): Measurement[] => [
+  { goals: [at + 1], measure: (place) => workerCosts(engine, place, ROUNDS, BEFORE_PROGRESS) },
+  { goals: [at + 3], measure: (place) => progressReports(at + 3, engine, place, ROUNDS + 2) },
+]);
+
 const TURNS = ENGINES.flatMap((engine, at): Measurement[] => [
   { goals: [at + 1], measure: (place) => turnCosts(engine, place, ROUNDS) },
   { goals: [at + 3], measure: (place) => enqueueCost(engine, place, ROUNDS) },
@@ -276,13 +284,14 @@ const benchmark = new Map([
   ["exec", { measurements: EXEC, rounds: 200 }],
   ["jobs", { measurements: JOBS, rounds: 8 }],
   ["results", { measurements: RESULTS, rounds: 8 }],
+  ["progress", { measurements: PROGRESS, rounds: 8 }],
   ["turns", { measurements: TURNS, rounds: 8 }],
   ["stored", { measurements: STORED, rounds: 3 }],
   ["beside", { measurements: BESIDE, rounds: 3 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "send", "exec", "jobs", "results", "turns", "beside", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "send", "exec", "jobs", "results", "progress", "turns", "beside", or nothing`,
   );
   process.exit(64);
 }

@@ -121,6 +121,8 @@ export const SLOW: readonly string[] = [
   "library/connections.test.ts",
   "library/deliver_limits.test.ts",
   "library/deliver_outages.test.ts",
+  "library/late_answers.test.ts",
+  "library/progress_on_server.test.ts",
   "library/results_on_server.test.ts",
   "library/fake_time.test.ts",
   "library/monitoring_outages.test.ts",

@@ -43,6 +43,7 @@ test.each([
   "outbox_client",
   "results",
   "wait",
+  "progress",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

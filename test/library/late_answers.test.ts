@@ -1,15 +1,14 @@
 /** A message that was reported as `lost` gets no further event, whatever arrives afterwards. */
-import { expect, setDefaultTimeout } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { application, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
 import { SERVER_URL } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
-rareTest("an answer that arrives after stop() has given up emits nothing", async () => {
+test("an answer that arrives after stop() has given up emits nothing", async () => {
   await using app = await application("postgres");
   using _ = output();
   using relay = await Relay.to(SERVER_URL);
@@ -34,7 +33,7 @@ rareTest("an answer that arrives after stop() has given up emits nothing", async
   expect((await app.outbox().get(2))?.status).toBe("delivered");
 });
 
-rareTest("nor does a handler that returns just after it was abandoned", async () => {
+test("nor does a handler that returns just after it was abandoned", async () => {
   await using app = await application("sqlite");
   const outbox = app.outbox();
   await outbox.enqueue(app.db, "job", {});

@@ -272,7 +272,10 @@ rareTest.each(["drain", "deliver"])("under %s, all handlers share rare writes", 
   const answers = [await app.add(), await app.add(), await app.add()];
   const writes = spyOnWrites(app.outbox);
   const job = async ({ progress }) => {
-    for (let done = 0; writes.length < 3; done += 1) await sleep(1).then(() => progress(done));
+    while (writes.length < 3) {
+      progress(performance.now());
+      await sleep(1);
+    }
   };
   if (way === "drain") await app.outbox.drain({ job });
   else await Promise.all(answers.map((each) => app.outbox.deliver(each, { job })));

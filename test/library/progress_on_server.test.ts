@@ -1,10 +1,9 @@
 /** Progress on PostgreSQL: locks, roles and deletions by hand. */
-import { expect, setDefaultTimeout } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { OutboxClient } from "../../src/index.ts";
 import { application, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
-import { rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -17,7 +16,7 @@ async function shop() {
   return { ...app, outbox, add, progressOf, rows };
 }
 
-rareTest.each([
+test.each([
   ["message", "dispatch_outbox"],
   ["progress", "dispatch_progress"],
 ])("a locked %s delays only its own value, which follows later", async (_, table) => {
@@ -46,7 +45,7 @@ rareTest.each([
   await draining;
 });
 
-rareTest("the last value of a locked message is written with its outcome", async () => {
+test("the last value of a locked message is written with its outcome", async () => {
   await using app = await shop();
   await app.add();
   const [started, locked] = [latch(), latch()];
@@ -61,7 +60,7 @@ rareTest("the last value of a locked message is written with its outcome", async
   expect(await app.outbox.get(1)).toMatchObject({ status: "delivered", progress: "last" });
 });
 
-rareTest("while the table is locked, outcomes and claims go on", async () => {
+test("while the table is locked, outcomes and claims go on", async () => {
   await using app = await shop();
   using seen = output();
   for (let n = 0; n < 3; n += 1) await app.add();
@@ -76,7 +75,7 @@ rareTest("while the table is locked, outcomes and claims go on", async () => {
   for (const line of seen.logs) expect(line).toMatch(/cannot be stored: could not obtain lock/);
 });
 
-rareTest("a value needs no claim lock", async () => {
+test("a value needs no claim lock", async () => {
   await using app = await shop();
   await app.add();
   const claimLock = `'${app.schema}.dispatch_outbox'::regclass::oid::integer, 0`;
@@ -95,7 +94,7 @@ rareTest("a value needs no claim lock", async () => {
   expect(rows).toBe(1);
 });
 
-rareTest("a role without the table delivers, waits and purges, and leaves no progress", async () => {
+test("a role without the table delivers, waits and purges, and leaves no progress", async () => {
   await using app = await shop();
   using seen = output();
   const role = await freshRole();
@@ -118,7 +117,7 @@ rareTest("a role without the table delivers, waits and purges, and leaves no pro
   expect(await app.rows()).toBe(0);
 });
 
-rareTest.each(["DELETE FROM", "TRUNCATE"])("%s the messages deletes their progress", async (sql) => {
+test.each(["DELETE FROM", "TRUNCATE"])("%s the messages deletes their progress", async (sql) => {
   await using app = await shop();
   await app.add();
   await app.outbox.drain({ job: ({ progress }) => progress(1) });

@@ -151,7 +151,11 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
 
   rareTest("a long chain takes a few polls, each of which serves the other waits too", async () => {
     await using app = await shop(engine);
-    const jobs = Array.from({ length: 1_100 }, (_, n) => ({ kind: "double", body: { n }, ...REPLACE }));
+    const jobs = Array.from({ length: 1_100 }, (_, n) => ({
+      kind: "double" as const,
+      body: { n },
+      ...REPLACE,
+    }));
     const [first] = await app.outbox.enqueueMany(app.db, jobs);
     await app.outbox.drain(HANDLERS);
     const other = await app.add(1);

@@ -34,7 +34,7 @@ export function stringifyBody(body: object): string | undefined {
   return JSON.stringify(checkedCopy(body, "", { name: "body", parents: [], keys: [] }));
 }
 
-/** Like `stringifyBody`, for the result or the progress of a handler, which need not be an object. */
+/** Like `stringifyBody`, for a handler's result or progress, which need not be an object. */
 export function stringifyValue(value: unknown, name: Trail["name"]): string | undefined {
   if (!isReference(value)) return JSON.stringify(value);
   return JSON.stringify(checkedCopy(value, "", { name, parents: [], keys: [] }));
@@ -102,7 +102,7 @@ function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
 
 /**
  * Returns what `JSON.stringify` would write in place of a value that is stored under `key`. The
- * `toJSON` of an error is ignored, because that of an HTTP client returns the request's credentials.
+ * `toJSON` of an error is ignored, because that of an HTTP client can return credentials.
  */
 export function afterToJson(value: unknown, key: string | number): unknown {
   return hasToJson(value) && typeOf(value) !== "Error" ? value.toJSON(String(key)) : value;

@@ -1,6 +1,6 @@
 /**
- * The function `progress` of one attempt. It turns each value into JSON at once, so that the handler
- * may go on changing that value, and leaves the JSON to the `ProgressWriter`.
+ * The function `progress` of one attempt. It turns each value into JSON at once, so that the
+ * handler may go on changing that value, and leaves the JSON to the `ProgressWriter`.
  */
 import type { Dispatch } from "../core/dispatch.ts";
 import { hostClock } from "../platform/host.ts";

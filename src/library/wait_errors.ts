@@ -1,4 +1,4 @@
-/** The errors of `outbox.wait`. A tenant may see them, so they tell nothing about other messages. */
+/** The errors of `outbox.wait`. A tenant may see them, so they say nothing of other messages. */
 import type { MessageRef } from "../core/dispatch.ts";
 import { formatDuration, shortDuration } from "../core/duration.ts";
 import { errorLine } from "../core/error_line.ts";

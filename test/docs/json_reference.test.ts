@@ -33,7 +33,9 @@ async function compareResults(reference: JsonReference): Promise<void> {
   const outbox = app.outbox({ job: { result: typed() } });
   for (const dedup_key of ["a", "a", "b"])
     await outbox.enqueue(app.db, "job", {}, { dedup_key, on_duplicate: "replace" });
-  await outbox.drain({ job: ({ dispatch }) => (dispatch.dedup_key === "a" ? [1] : 1n) });
+  await outbox.drain({
+    job: ({ dispatch, progress }) => (progress(1), dispatch.dedup_key === "a" ? [1] : 1n),
+  });
 
   for (const id of ["1", "2", "3"]) {
     const { stdout } = await app.cli("show", id, "--json");

@@ -129,7 +129,8 @@ describe.each(ENGINES)("%s", (engine) => {
     });
 
     expect(await Promise.all(all.map((_, index) => app.progressOf(index + 1)))).toEqual([
-      ...values.with(-1, { done: 1 }),
+      ...values.slice(0, -1),
+      { done: 1 },
       "1970-01-01T00:00:00.000Z",
       "cut \ufffd",
       { name: "Error", message: "x" },

@@ -195,7 +195,7 @@ test("hashes are shown, and so are all digits of a message without a token", asy
   expect((await page.message("2")).attempts[0]?.head).toStartWith(`${commit} ${trace} `);
 });
 
-test("a message shows its result without its token, or why it has none", async () => {
+test("a message shows its progress and result without its token, or why it has none", async () => {
   using host = new Workstation();
   host.settings({ database: host.file("app.db"), dispatch: DISPATCH });
   using db = new Database(host.file("app.db"));
@@ -203,10 +203,20 @@ test("a message shows its result without its token, or why it has none", async (
   await outbox.install();
   outbox.enqueue(db, "job", {}, { ack_required: true });
   outbox.enqueue(db, "job", {});
-  await outbox.drain({ job: ({ dispatch }) => (dispatch.ack_token ? [dispatch.ack_token] : 1n) });
+  await outbox.drain({
+    job: ({ dispatch: { ack_token }, progress }) => (
+      progress([ack_token]),
+      ack_token ? [ack_token] : 1n
+    ),
+  });
 
   const page = new Looking(host);
-  expect((await page.message("1")).result).toBe('[\n  "[hidden]"\n]');
+  const first = await page.message("1");
+  expect(first.result).toBe('[\n  "[hidden]"\n]');
+  expect(first.fields.filter(({ label }) => label.startsWith("progress"))).toMatchObject([
+    { label: "progress", value: '["[hidden]"]' },
+    { label: "progress at", isTime: true },
+  ]);
   const { result, fields } = await page.message("2");
   expect(result).toBeNull();
   expect(fields.find(({ label }) => label === "no result")?.value).toContain("BigInt");

@@ -36,8 +36,8 @@ BEGIN
   RETURN skipped;
 END $$;
 
--- The progress of a message; nulls if it has none. A role that sees only some rows or columns of the
--- messages may not read the table, and gets nulls too.
+-- The progress of a message; nulls if it has none. A role that sees only some rows or columns of
+-- the messages may not read the table, and gets nulls too.
 CREATE FUNCTION outbox.progress_of(message_seq bigint, OUT at float8, OUT value text)
 LANGUAGE plpgsql STABLE STRICT SET enable_seqscan = off AS $$
 BEGIN

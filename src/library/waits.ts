@@ -39,6 +39,8 @@ const LONGEST_TIMEOUT_MS = 24 * 86_400_000;
 /** How long a waiter whose time is up waits for its last poll. */
 const LAST_POLL_MS = 1_000;
 const RECONNECT_MS = 100;
+/** How many timeouts one poll explains. More would delay the other waits. */
+const TIMEOUTS_AT_ONCE = 250;
 
 /** The pause between two polls. */
 const PAUSE = {
@@ -190,7 +192,8 @@ export class Waits {
 
     // The tenant of a successor has not been checked yet, so nothing may be said about it.
     const explainable = left(overdue).filter((it) => it.tenant === null || !replaced.has(it));
-    if (explainable.length > 0) await explainTimeouts(store, explainable);
+    if (explainable.length > 0)
+      await explainTimeouts(store, explainable.slice(0, TIMEOUTS_AT_ONCE));
     if (left(overdue).length > 0) this.pollSoon();
   }
 

@@ -41,8 +41,6 @@ export interface Unfinished extends Explainable {
 /** How many replacements one query reads. That takes a few milliseconds. */
 const REPLACEMENTS_AT_ONCE = 1_000;
 
-const IS_UNFINISHED = `o.status IN ('pending', 'delivering')`;
-
 /** The ID or the number of a message as text. An ID is longer than any number. */
 export function refText(ref: MessageRef): string {
   return "id" in ref ? ref.id : String(ref.seq);
@@ -59,7 +57,7 @@ export function* finished(
   const rows = yield* lookUp<(Dispatch & Sequel) | { readonly id: null }>(db, refs, {
     read: WITH_SEQUEL,
     select: `o.*, ${PROGRESS}`,
-    rest: `${db.joinProgress} WHERE o.seq IS NULL OR NOT ${IS_UNFINISHED}`,
+    rest: `${db.joinProgress} WHERE o.seq IS NULL OR o.status NOT IN ('pending', 'delivering')`,
   });
   return new Map(
     rows.map(({ asked, ...row }) => [asked, row.id === null ? null : splitSequel(row)]),
@@ -67,13 +65,13 @@ export function* finished(
 }
 
 export function* glances(db: Sql, refs: readonly MessageRef[]): Work<ReadonlyMap<string, Glance>> {
-  const rows = yield* lookUp<Glance>(db, refs, {
+  const rows = yield* lookUp<Glance & { readonly seq: number | null }>(db, refs, {
     read: `seq, id, ${SUCCESSOR} AS successor,
       CASE WHEN NOT ${ownedAlert(db)} THEN tenant_id END AS tenant`,
-    select: `o.tenant, CASE WHEN o.successor IS NULL THEN p.value END AS progress`,
-    rest: `${db.joinProgress} WHERE o.seq IS NOT NULL`,
+    select: `o.seq, o.tenant, CASE WHEN o.successor IS NULL THEN p.value END AS progress`,
+    rest: db.joinProgress,
   });
-  return new Map(rows.map(({ asked, ...glance }) => [asked, glance]));
+  return new Map(rows.filter(({ seq }) => seq !== null).map((row) => [row.asked, row]));
 }
 
 /** The subqueries make every step a search of the index, whatever the planner expects. */
@@ -96,22 +94,25 @@ export function* unfinished(
   db: Sql,
   refs: readonly MessageRef[],
 ): Work<ReadonlyMap<string, Unfinished>> {
-  const found = yield* lookUp<{ readonly seq: number }>(db, refs, {
-    read: "seq, id, status",
+  const found = yield* lookUp<{ readonly seq: number | null }>(db, refs, {
+    read: "seq, id",
     select: "o.seq",
-    rest: `WHERE ${IS_UNFINISHED}`,
+    rest: "",
   });
-  const rows = yield* rowsOf(db, [...new Set(found.map(({ seq }) => seq))]);
+  const existing = yield* rowsOf(db, [...new Set(found.flatMap(({ seq }) => seq ?? []))]);
+  const rows = existing.filter(({ status }) => status === "pending" || status === "delivering");
   const behind = new Set((yield* behindOlder(db, rows)).map(({ seq }) => seq));
   const now = yield* db.now();
 
-  const bySeq = new Map(rows.map((row) => [row.seq, row]));
-  return new Map(
-    found.flatMap(({ asked, seq }) => {
-      const row = bySeq.get(seq);
-      return row === undefined ? [] : [[asked, { ...row, isBehindOlder: behind.has(seq), now }]];
-    }),
+  const bySeq = new Map<number | null, Unfinished>(
+    rows.map((row) => [row.seq, { ...row, isBehindOlder: behind.has(row.seq), now }]),
   );
+  const byRef = new Map<string, Unfinished>();
+  for (const { asked, seq } of found) {
+    const message = bySeq.get(seq);
+    if (message !== undefined) byRef.set(asked, message);
+  }
+  return byRef;
 }
 
 /** The parts of a query in which `o` is a message, with nulls if it does not exist. */
@@ -119,6 +120,10 @@ interface Lookup {
   /** The columns of `o`, among them `seq` and `id`. */
   readonly read: string;
   readonly select: string;
+  /**
+   * Further joins and a condition, which must keep the rows of nulls. Otherwise SQLite may turn the
+   * join around, and read the whole backlog for each message.
+   */
   readonly rest: string;
 }
 

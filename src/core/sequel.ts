@@ -2,14 +2,19 @@
 import type { StoredResult } from "./dispatch.ts";
 import { parseOrText } from "./json.ts";
 
-/** Claims and lists do not read these columns. */
+/** Claims and lists do not read these. */
 export interface Sequel extends StoredResult {
   /** The ID of the successor, if the message has ended as replaced. */
   readonly replaced_by: string | null;
-  /** JSON text: what a handler last passed to `progress`. */
-  readonly progress: string | null;
+  readonly progress: StoredProgress | null;
+}
+
+/** What a handler last passed to `progress`. */
+export interface StoredProgress {
+  /** JSON text. */
+  readonly value: string;
   /** When it did so, epoch seconds. */
-  readonly progress_at: number | null;
+  readonly at: number;
 }
 
 interface SequelFields {
@@ -21,13 +26,16 @@ interface SequelFields {
 }
 
 /** Leaves out what the message lacks, because `null` is a result like any other. */
-export function sequelFields(sequel: Sequel): SequelFields {
-  const { result, result_error, replaced_by, progress, progress_at } = sequel;
+export function sequelFields({
+  result,
+  result_error,
+  replaced_by,
+  progress,
+}: Sequel): SequelFields {
   return {
     ...(result !== null && { result: parseOrText(result) }),
     ...(result_error !== null && { result_error }),
     ...(replaced_by !== null && { replaced_by }),
-    ...(progress !== null && { progress: parseOrText(progress) }),
-    ...(progress_at !== null && { progress_at }),
+    ...(progress !== null && { progress: parseOrText(progress.value), progress_at: progress.at }),
   };
 }

@@ -102,6 +102,11 @@ export interface ListedStoredSchedule {
   readonly replace: boolean;
   readonly expires_in: string | null;
   readonly ordering_key: string | null;
+  /** The limit that its kind had when it was stored; missing if the kind had none. */
+  readonly attempt_limit?: {
+    readonly max_attempts: number;
+    readonly retry_limit: "count" | "time";
+  };
   readonly created_at: number;
   readonly updated_at: number;
   /** The next occurrence in the future; null if the schedule is paused or its times are invalid. */
@@ -191,6 +196,7 @@ export function listedOf(
   const [first] = stored.positions;
   const timing: StoredTiming = objectIn(stored.timing);
   const options: StoredOptions = objectIn(stored.options);
+  const { max_attempts, retry_limit = "count" } = options;
   const durationOf = (ms?: number): string | null =>
     Number(ms) > 0 ? formatDuration(Number(ms)) : null;
 
@@ -217,6 +223,7 @@ export function listedOf(
     replace: options.replace ?? false,
     expires_in: durationOf(options.expires_in),
     ordering_key: options.ordering_key ?? null,
+    ...(max_attempts !== undefined && { attempt_limit: { max_attempts, retry_limit } }),
     created_at,
     updated_at,
     next_at: occurrences.next,

@@ -16,7 +16,7 @@ export function jsonWithin(
   name: "result" | "progress",
 ): string {
   const text = stringifyValue(value, name);
-  if (text === undefined) throw bad(`it is ${nameOf(value)} without a JSON value`);
+  if (text === undefined) throw bad(`it is ${nameOf(value)}, which has no JSON value`);
 
   const json = wellFormedJson(text);
   const bytes = bytesOf(json);

@@ -76,13 +76,15 @@ export interface StoredScheduleFilter {
   readonly after?: string | undefined;
 }
 
-type Given = StoredScheduleOptions & { readonly kind: string; readonly body?: unknown };
+type Given = StoredScheduleOptions &
+  Pick<ListedStoredSchedule, "kind" | "attempt_limit"> & { readonly body?: unknown };
 
 /** The request checks these two. */
 const OPTIONS = { ...SCHEDULE_OPTIONS, tenant_id: () => null, user_id: () => null };
 
 const REPORTED: Readonly<Record<ReportedField, true>> = {
   name: true,
+  attempt_limit: true,
   created_at: true,
   updated_at: true,
   next_at: true,
@@ -130,7 +132,7 @@ function checkedSchedule(name: string, given: Given, kinds: Kinds | undefined): 
     checkOptions("its options", options, OPTIONS, STORED_SCHEDULE_COUNTERPARTS);
     // Workers may be in different zones, also on SQLite.
     const { timezone = "UTC" } = options;
-    return scheduleIn({ ...fieldsOf(options, kinds), name, timezone }, "");
+    return scheduleIn({ ...fieldsOf(options, kinds, given.attempt_limit), name, timezone }, "");
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     throw bad(

@@ -4,7 +4,7 @@ import { formatDuration, shortDuration } from "../core/duration.ts";
 import { errorLine } from "../core/error_line.ts";
 import { OutboxError } from "../core/errors.ts";
 import { shortReason } from "../core/lifecycle.ts";
-import { refText, type Unfinished } from "../store/awaited.ts";
+import { type Blocking, refText, type Unfinished } from "../store/awaited.ts";
 import { sqlState } from "../store/postgres/errors.ts";
 
 interface Wait {
@@ -15,6 +15,7 @@ interface Wait {
 const INSUFFICIENT_PRIVILEGE = "42501";
 const GOES_ON = "the message is not cancelled";
 const WAIT_LONGER = "wait again, or raise timeout";
+const CHECK_WORKER = "check that a worker handles its kind, and has a free slot";
 
 /** The usual hint advises `run` access, which is more than a wait needs. */
 export function withHintForRole(error: unknown): unknown {
@@ -44,14 +45,16 @@ export function timedOut(wait: Wait): OutboxError {
   return new OutboxError("busy", timeoutText(wait), `${GOES_ON}; ${WAIT_LONGER}`);
 }
 
-/** The time is up, and this is the state of the message. */
-export function stillUnfinished(wait: Wait, message: Unfinished): OutboxError {
+/** The time is up, and this is the state of the message. Without `blocking`, no reason is given. */
+export function stillUnfinished(wait: Wait, message: Unfinished, blocking?: Blocking): OutboxError {
   const { status, attempt, max_attempts, last_error } = message;
-  const { why, fix } = delayOf(message);
-  const state = `${status}, attempt ${attempt}/${max_attempts}`;
-  const error = last_error === null ? "" : `; last error: ${errorLine(last_error)}`;
-  const text = `${timeoutText(wait)} (${state}): ${why}${error}`;
-  return new OutboxError("busy", text, `${GOES_ON}; ${fix ?? WAIT_LONGER}`);
+  const delay = blocking && delayOf(message, blocking);
+  const text = [
+    `${timeoutText(wait)} (${status}, attempt ${attempt}/${max_attempts})`,
+    delay === undefined ? "" : `: ${delay.why}`,
+    last_error === null ? "" : `; last error: ${errorLine(last_error)}`,
+  ];
+  return new OutboxError("busy", text.join(""), `${GOES_ON}; ${delay?.fix ?? WAIT_LONGER}`);
 }
 
 function timeoutText({ ref, timeoutMs }: Wait): string {
@@ -64,26 +67,24 @@ interface Delay {
   readonly fix?: string;
 }
 
-function delayOf(message: Unfinished): Delay {
-  const { status, next_attempt_at: dueAt, now } = message;
-  const isDue = dueAt <= now;
-  if (status === "delivering" && !isDue) return { why: "a worker has claimed it" };
+function delayOf(message: Unfinished, blocking: Blocking): Delay {
+  const { status, next_attempt_at: dueAt, expires_at: expiresAt } = message;
+  const { now } = blocking;
+  const reason = shortReason(message.reason_code);
+  if (status === "delivering" && dueAt > now) return { why: "a worker has claimed it" };
+  if (expiresAt !== null && expiresAt <= now)
+    return { why: "it has expired, and no worker has recorded that yet", fix: CHECK_WORKER };
+  if (reason === "transport_ok") return { why: "it was sent, and is not acknowledged yet" };
 
-  const blocker = blockerOf(message);
-  if (blocker !== null) return blocker;
-
-  if (isDue) {
-    const since = status === "delivering" ? "its lease ended" : "it came due";
-    return {
-      why: `${since} ${shortDuration((now - dueAt) * 1_000)} ago, and no worker has claimed it`,
-      fix: "check that a worker handles its kind, and has a free slot",
-    };
-  }
+  if (blocking.held_by !== null)
+    return { why: "it is on hold", fix: "outbox.holds() lists the holds" };
+  if (blocking.waits_for !== null)
+    return { why: "an earlier message of its ordering key is unfinished" };
+  if (blocking.isBehindOlder) return { why: "a message that it replaces is still running" };
+  if (dueAt <= now) return unclaimed(message, blocking);
 
   const left = shortDuration((dueAt - now) * 1_000);
-  const reason = shortReason(message.reason_code);
-  if (reason === "transport_ok") return { why: "it was sent, and is not acknowledged yet" };
-  if (message.expires_at !== null && dueAt >= message.expires_at)
+  if (expiresAt !== null && dueAt >= expiresAt)
     return { why: `it expires in ${left}, before its next attempt` };
   if (reason !== "retry_backoff") return { why: `it is due in ${left}` };
   return {
@@ -92,17 +93,15 @@ function delayOf(message: Unfinished): Delay {
   };
 }
 
-function blockerOf(message: Unfinished): Delay | null {
-  const { held_by, waits_for, open_until, paced_until, isBehindOlder, now } = message;
-  if (held_by !== null) return { why: "it is on hold", fix: "outbox.holds() lists the holds" };
-  if (waits_for !== null) return { why: "an earlier message of its ordering key is unfinished" };
-  if (isBehindOlder) return { why: "a message that it replaces is still running" };
+/** For a due message. Only its worker knows whether a breaker or a pace applies to its kind. */
+function unclaimed({ status }: Unfinished, { open_until, paced_until, now }: Blocking): Delay {
+  const limitedBy = (limit: string): Delay => ({
+    why: `no worker has claimed it, and its destination has ${limit}`,
+    fix: `wait again, or ${CHECK_WORKER}`,
+  });
+  if (open_until !== null && open_until > now) return limitedBy("an open circuit breaker");
+  if (paced_until !== null && paced_until > now) return limitedBy("a rate limit");
 
-  // These delay only a message that is due before they end.
-  const freeAt = Math.max(now, message.next_attempt_at);
-  if (open_until !== null && open_until > freeAt)
-    return { why: "the circuit breaker of its destination is open" };
-  if (paced_until !== null && paced_until >= freeAt)
-    return { why: "its destination is rate limited" };
-  return null;
+  const state = status === "delivering" ? "its lease has ended" : "it is due";
+  return { why: `${state}, and no worker has claimed it`, fix: CHECK_WORKER };
 }

@@ -220,7 +220,7 @@ export class Waits {
 
       const { row, sequel } = message;
       if (sequel.replaced_by === null) {
-        this.passOn(waiter, sequel.progress);
+        this.passOn(waiter, sequel.progress?.value ?? null);
         waiter.resolve({ ...withBody(row), ...sequelFields(sequel) });
       } else replaced.set(waiter, { seq: row.seq, id: row.id, replaced_by: sequel.replaced_by });
     }
@@ -290,12 +290,13 @@ async function moveOn(store: Store, replaced: ReadonlyMap<Waiter, Replacement>):
 
 /** A waiter whose message has finished meanwhile stays for the next poll. */
 async function explainTimeouts(store: Store, waiters: readonly Waiter[]): Promise<void> {
-  // A role that may read messages, but not their blockers, still gets its timeout.
-  const found = await store.unfinished(waiters.map(({ ref }) => ref)).catch(() => null);
+  const found = await store.unfinished(waiters.map(({ ref }) => ref));
+  // A role that may read only the tables cannot find the blockers.
+  const blocking = await store.blocking([...found.values()]).catch(() => null);
   for (const waiter of waiters) {
-    const message = found?.get(refText(waiter.ref));
-    if (found === null) waiter.reject(timedOut(waiter));
-    else if (message !== undefined) waiter.reject(stillUnfinished(waiter, message));
+    const message = found.get(refText(waiter.ref));
+    if (message !== undefined)
+      waiter.reject(stillUnfinished(waiter, message, blocking?.get(message.seq)));
   }
 }
 

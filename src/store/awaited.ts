@@ -4,9 +4,11 @@
  */
 import type { Dispatch, MessageRef } from "../core/dispatch.ts";
 import type { Sequel } from "../core/sequel.ts";
-import type { Explainable } from "../diagnostics/explain_context.ts";
-import { behindOlder, rowsOf } from "./blockers.ts";
-import { PROGRESS, splitSequel, SUCCESSOR, WITH_SEQUEL } from "./results.ts";
+import type { Explainable, Situation } from "../diagnostics/explain_context.ts";
+import { behindOlder } from "./blockers.ts";
+import { EXPLAINABLE } from "./columns.ts";
+import { progressOf } from "./progress.ts";
+import { type SequelColumns, splitSequel, SUCCESSOR, WITH_SEQUEL } from "./results.ts";
 import { ownedAlert } from "./selection.ts";
 import type { Sql, Work } from "./sql.ts";
 
@@ -31,10 +33,13 @@ export interface Replacement {
   readonly replaced_by: string;
 }
 
-export interface Unfinished extends Explainable {
+export type Unfinished = Omit<Explainable, keyof Situation>;
+
+/** What keeps a message from being claimed, apart from its due time. */
+export interface Blocking extends Situation {
   /** Whether the attempt of an older message with its dedup key is still running. */
   readonly isBehindOlder: boolean;
-  /** When it was read, by the clock of the database. */
+  /** When they were read, by the clock of the database. */
   readonly now: number;
 }
 
@@ -48,30 +53,34 @@ export function refText(ref: MessageRef): string {
 
 /**
  * Returns, by `refText`, those of the messages that have finished, and null for those that do not
- * exist. It is one statement, which returns no row while all of them are unfinished.
+ * exist. While all of them are unfinished, it is one statement, which returns no row.
  */
 export function* finished(
   db: Sql,
   refs: readonly MessageRef[],
 ): Work<ReadonlyMap<string, Finished | null>> {
-  const rows = yield* lookUp<(Dispatch & Sequel) | { readonly id: null }>(db, refs, {
-    read: WITH_SEQUEL,
-    select: `o.*, ${PROGRESS}`,
-    rest: `${db.joinProgress} WHERE o.seq IS NULL OR o.status NOT IN ('pending', 'delivering')`,
-  });
+  const hasEnded = `o.status NOT IN ('pending', 'delivering')`;
+  const rows = yield* lookUp<Dispatch & SequelColumns>(db, refs, WITH_SEQUEL, hasEnded);
+  const progress = yield* progressOf(db, seqsOf(rows));
   return new Map(
-    rows.map(({ asked, ...row }) => [asked, row.id === null ? null : splitSequel(row)]),
+    rows.map(([asked, row]) => [asked, row && splitSequel(row, progress.get(row.seq))]),
   );
 }
 
 export function* glances(db: Sql, refs: readonly MessageRef[]): Work<ReadonlyMap<string, Glance>> {
-  const rows = yield* lookUp<Glance & { readonly seq: number | null }>(db, refs, {
-    read: `seq, id, ${SUCCESSOR} AS successor,
-      CASE WHEN NOT ${ownedAlert(db)} THEN tenant_id END AS tenant`,
-    select: `o.seq, o.tenant, CASE WHEN o.successor IS NULL THEN p.value END AS progress`,
-    rest: db.joinProgress,
-  });
-  return new Map(rows.filter(({ seq }) => seq !== null).map((row) => [row.asked, row]));
+  type Row = Pick<Glance, "tenant"> & { readonly seq: number; readonly successor: string | null };
+  const columns = `seq, id, ${SUCCESSOR} AS successor,
+    CASE WHEN NOT ${ownedAlert(db)} THEN tenant_id END AS tenant`;
+  const rows = yield* lookUp<Row>(db, refs, columns);
+  const stored = yield* progressOf(db, seqsOf(rows));
+
+  const found = new Map<string, Glance>();
+  for (const [asked, row] of rows) {
+    if (row === null) continue;
+    const progress = row.successor === null ? stored.get(row.seq)?.value : undefined;
+    found.set(asked, { tenant: row.tenant, progress: progress ?? null });
+  }
+  return found;
 }
 
 /** The subqueries make every step a search of the index, whatever the planner expects. */
@@ -94,52 +103,54 @@ export function* unfinished(
   db: Sql,
   refs: readonly MessageRef[],
 ): Work<ReadonlyMap<string, Unfinished>> {
-  const found = yield* lookUp<{ readonly seq: number | null }>(db, refs, {
-    read: "seq, id",
-    select: "o.seq",
-    rest: "",
-  });
-  const existing = yield* rowsOf(db, [...new Set(found.flatMap(({ seq }) => seq ?? []))]);
-  const rows = existing.filter(({ status }) => status === "pending" || status === "delivering");
+  const found = new Map<string, Unfinished>();
+  for (const [asked, row] of yield* lookUp<Unfinished>(db, refs, `id, ${EXPLAINABLE}`))
+    if (row?.status === "pending" || row?.status === "delivering") found.set(asked, row);
+  return found;
+}
+
+export function* blocking(
+  db: Sql,
+  messages: readonly Unfinished[],
+): Work<ReadonlyMap<number, Blocking>> {
+  const rows = yield* db.situated([...messages]);
   const behind = new Set((yield* behindOlder(db, rows)).map(({ seq }) => seq));
   const now = yield* db.now();
-
-  const bySeq = new Map<number | null, Unfinished>(
-    rows.map((row) => [row.seq, { ...row, isBehindOlder: behind.has(row.seq), now }]),
-  );
-  const byRef = new Map<string, Unfinished>();
-  for (const { asked, seq } of found) {
-    const message = bySeq.get(seq);
-    if (message !== undefined) byRef.set(asked, message);
-  }
-  return byRef;
+  return new Map(rows.map((row) => [row.seq, { ...row, isBehindOlder: behind.has(row.seq), now }]));
 }
 
-/** The parts of a query in which `o` is a message, with nulls if it does not exist. */
-interface Lookup {
-  /** The columns of `o`, among them `seq` and `id`. */
-  readonly read: string;
-  readonly select: string;
-  /**
-   * Further joins and a condition, which must keep the rows of nulls. Otherwise SQLite may turn the
-   * join around, and read the whole backlog for each message.
-   */
-  readonly rest: string;
-}
+/** The `refText` of a message, and its row. That is null if the message does not exist. */
+type LookedUp<Row> = readonly [asked: string, row: Row | null];
 
-/** Queries messages by their IDs and numbers in one statement. `asked` is the `refText` of each. */
-function lookUp<Row>(
+/**
+ * Reads messages by their IDs and numbers, in one statement.
+ * @param columns must include `seq` and `id`
+ * @param isWanted leaves out the existing messages `o` that do not meet this condition
+ */
+function* lookUp<Row extends { readonly seq: number }>(
   db: Sql,
   refs: readonly MessageRef[],
-  { read, select, rest }: Lookup,
-): Work<(Row & { readonly asked: string })[]> {
+  columns: string,
+  isWanted = "TRUE",
+): Work<LookedUp<Row>[]> {
+  // Keeping the missing messages also keeps SQLite from turning the join around, which would read
+  // the whole backlog for each message.
   const among = (list: string, isMatch: string): string => `
-    SELECT asked.value AS asked, ${select} FROM (${db.textsIn(list)}) asked
-      LEFT JOIN (SELECT ${read} FROM ${db.schema}.dispatch_outbox) o ON ${isMatch} ${rest}`;
+    SELECT asked.value AS asked, o.* FROM (${db.textsIn(list)}) asked
+      LEFT JOIN (SELECT ${columns} FROM ${db.schema}.dispatch_outbox) o ON ${isMatch}
+    WHERE o.seq IS NULL OR ${isWanted}`;
   const byId = among("ids", "o.id = asked.value");
   const bySeq = among("seqs", "o.seq = CAST(asked.value AS bigint)");
 
   const ids = new Set(refs.filter((ref) => "id" in ref).map(refText));
   const seqs = new Set(refs.filter((ref) => "seq" in ref).map(refText));
-  return db.all(`${byId} UNION ALL ${bySeq}`, { ids: [...ids], seqs: [...seqs] });
+  const rows = yield* db.all<{ readonly asked: string; readonly seq: number | null }>(
+    `${byId} UNION ALL ${bySeq}`,
+    { ids: [...ids], seqs: [...seqs] },
+  );
+  return rows.map(({ asked, ...row }) => [asked, row.seq === null ? null : (row as Row)]);
+}
+
+function seqsOf(rows: readonly LookedUp<{ readonly seq: number }>[]): number[] {
+  return rows.flatMap(([, row]) => row?.seq ?? []);
 }

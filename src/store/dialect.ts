@@ -56,8 +56,6 @@ export interface Dialect {
   readonly whole: string;
   /** Joins message `o` to a row `f` with its `seq`. */
   readonly joinMessage: string;
-  /** Joins the progress `p` to message `o`. Its `value` and `at` are null if there is none. */
-  readonly joinProgress: string;
   /** Selects the `seq` of the messages that are on their way to another database. */
   readonly moving: string;
   /** Selects those that are moving under hold `x.id`. */

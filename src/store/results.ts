@@ -1,6 +1,6 @@
 /** The results of handlers, and how messages have ended. Both engines understand this SQL. */
 import type { StoredResult } from "../core/dispatch.ts";
-import type { Sequel } from "../core/sequel.ts";
+import type { Sequel, StoredProgress } from "../core/sequel.ts";
 import { WHOLE } from "./columns.ts";
 import type { Settlement } from "./delivery.ts";
 
@@ -24,16 +24,17 @@ export function resultsIn(settlements: readonly Settlement[]): ClaimResult[] {
  */
 export const SUCCESSOR = `CASE WHEN reason_code = 'dispatch.expired.replaced' THEN replaced_by END`;
 
-/** The columns of `Dispatch` and of `Sequel`, except the progress. */
+/** The part of a `Sequel` that is stored with its message. */
+export type SequelColumns = Omit<Sequel, "progress">;
+
+/** The columns of `Dispatch` and of `SequelColumns`. */
 export const WITH_SEQUEL: string = `${WHOLE}, result, result_error, ${SUCCESSOR} AS replaced_by`;
 
-/** The other columns of `Sequel`, from `Dialect.joinProgress`. */
-export const PROGRESS = `p.value AS progress, p.at AS progress_at`;
-
-/** Separates the columns of `Sequel` from those of the message. */
-export function splitSequel<Row extends Sequel>(
+/** Separates the columns of `WITH_SEQUEL`, and adds the message's progress to its sequel. */
+export function splitSequel<Row extends SequelColumns>(
   found: Row,
-): { readonly row: Omit<Row, keyof Sequel>; readonly sequel: Sequel } {
-  const { result, result_error, replaced_by, progress, progress_at, ...row } = found;
-  return { row, sequel: { result, result_error, replaced_by, progress, progress_at } };
+  progress: StoredProgress | null = null,
+): { readonly row: Omit<Row, keyof SequelColumns>; readonly sequel: Sequel } {
+  const { result, result_error, replaced_by, ...row } = found;
+  return { row, sequel: { result, result_error, replaced_by, progress } };
 }

@@ -25,7 +25,7 @@ test("the next attempt of the parent runs its dead child again", async () => {
   const { text } = blockWith("docs/reference/library.md", "// ~/shop/api/children.ts");
   const workers = text
     .slice(0, text.indexOf("const invoices ="))
-    .replace('} from "outbox";', `, Permanent } from "${LIBRARY}"; let isDown = true;`)
+    .replace('from "outbox";', `from "${LIBRARY}"; let isDown = true;`)
     .replace("() => 42", '() => (isDown ? Promise.reject(new Permanent("down")) : 42)');
 
   using place = new TestHome();

@@ -220,7 +220,7 @@ test("a value that cannot be stored is logged once, and leaves the latest good o
   };
   const cases = [
     ["é".repeat(2_048), "it has 4098 bytes, and the limit is 4096"],
-    [undefined, "it is undefined without a JSON value"],
+    [undefined, "it is undefined, which has no JSON value"],
     [{ id: 1n }, "BigInt"],
     [cycle, "progress.self is a circular reference"],
     [{ ids: new Set() }, "progress.ids is of type Set"],

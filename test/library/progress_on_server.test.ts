@@ -117,6 +117,22 @@ test("a role without the table delivers, waits and purges, and leaves no progres
   expect(await app.rows()).toBe(0);
 });
 
+test("a role that may only read tables gets the progress, and the state of a late message", async () => {
+  await using app = await shop();
+  const role = await freshRole();
+  await app.sql(`GRANT pg_read_all_data TO ${role};
+    REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA ${app.schema} FROM PUBLIC`);
+  await app.add();
+  await app.outbox.drain({ job: ({ progress }) => progress(1) });
+  await app.add();
+
+  await using pool = app.pool({ user: role });
+  const reader = new OutboxClient(pool, { schema: app.schema });
+  expect([(await reader.get(1))?.progress, (await reader.wait(1)).progress]).toEqual([1, 1]);
+  const error = await reader.wait(2, { timeout: "1ms" }).catch((thrown) => thrown);
+  expect(error.message).toBe("timed out after 1ms waiting for message 2 (pending, attempt 0/8)");
+});
+
 test.each(["DELETE FROM", "TRUNCATE"])("%s the messages deletes their progress", async (sql) => {
   await using app = await shop();
   await app.add();

@@ -102,7 +102,7 @@ describe.each(ENGINES)("%s", (engine) => {
       [{ ids: new Set() }, "result.ids is of type Set, whose contents JSON cannot hold; convert"],
       [new Response("hi"), "result is of type Response"],
       [nested(513), "the result is nested deeper than 512 levels"],
-      [() => {}, "it is a function without a JSON value"],
+      [() => {}, "it is a function, which has no JSON value"],
       [{ toJSON: () => JSON.parse("\0") }, "JSON"],
     ] as const;
     const values = cases.map(([value]) => value);

@@ -78,6 +78,14 @@ test.each(["dispatch_outbox", "dispatch_schema", "status_transitions"])(
   },
 );
 
+test("if only the progress is lost, install recreates its table", async () => {
+  using db = withMessage();
+  db.run("DROP TABLE dispatch_progress");
+  await install(db);
+  expect(parts(db)).toEqual(COMPLETE);
+  expect(db.query("SELECT seq FROM dispatch_outbox").all()).toHaveLength(1);
+});
+
 test("an application's view with one of our names is not taken for a leftover", async () => {
   using db = new Database(":memory:");
   db.run("CREATE VIEW dispatch_turn AS SELECT 1");

@@ -179,6 +179,24 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(timeless(await outbox.schedules())).toEqual(timeless(entries));
   });
 
+  test("an entry keeps its attempt limit, unless the client declares another", async () => {
+    await using app = await application(engine);
+    const declaring = app.outbox({ once: { max_attempts: 1 }, long: { retry_for: "1d" } });
+    for (const kind of ["once", "long"] as const)
+      await declaring.schedule(app.db, kind, { kind, every: "1h" });
+
+    for (const admin of [app.outbox(), app.outbox({ once: {}, long: {} })])
+      for (const entry of await admin.schedules())
+        expect(await admin.schedule(app.db, entry.name, entry)).toEqual({ outcome: "unchanged" });
+
+    const [entry] = await declaring.schedules({ name: "once" });
+    await app.outbox({ once: { max_attempts: 3 } }).schedule(app.db, "once", entry);
+    expect((await declaring.schedules({ name: "once" }))[0]?.attempt_limit).toEqual({
+      max_attempts: 3,
+      retry_limit: "count",
+    });
+  });
+
   test("an entry of the list can be paused, edited and copied", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

@@ -173,7 +173,7 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
     await using app = await shop(engine);
     const answer = await app.add(1);
     expect(await app.timeOut(answer)).toMatch(
-      /\(pending, attempt 0\/8\): it came due .* ago, and no worker has claimed it; .* check that a worker/,
+      /\(pending, attempt 0\/8\): it is due, and no worker has claimed it; .* check that a worker/,
     );
 
     let running;
@@ -209,6 +209,12 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
     await app.outbox.drain({ double }, { circuit: { failures: 1, cooldown: "10s" } });
     const behindCircuit = await app.add(9, { deliver_to: "down" });
     const paused = await app.add(10, { deliver_to: "limited" });
+    await app.outbox.hold({ deliver_to: "consumer" });
+    const expired = await app.add(11, { deliver_to: "held", expires_in: "1s" });
+    const table = `${app.schema ?? "main"}.dispatch_outbox`;
+    await app.sql(
+      `UPDATE ${table} SET next_attempt_at = 1, expires_at = 1 WHERE seq = ${expired.seq}`,
+    );
 
     expect(behindOlder).toContain(": a message that it replaces is still running");
     expect((await app.outbox.wait(replaced)).status).toBe("delivered");
@@ -218,8 +224,12 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
       [held, /: it is on hold;/],
       [unacked, /: it was sent, and is not acknowledged yet;/],
       [expiring, /: it expires in \w+, before its next attempt; last error: down;/],
-      [behindCircuit, /: the circuit breaker of its destination is open;/],
-      [paused, /: its destination is rate limited;/],
+      [expired, /: it has expired, and no worker has recorded that yet;/],
+      [
+        behindCircuit,
+        /: no worker has claimed it, and its destination has an open circuit breaker;/,
+      ],
+      [paused, /: no worker has claimed it, and its destination has a rate limit;/],
     ] as const)
       expect(await app.timeOut(answer)).toMatch(why);
   });

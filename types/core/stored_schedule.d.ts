@@ -76,6 +76,11 @@ export interface ListedStoredSchedule {
     readonly replace: boolean;
     readonly expires_in: string | null;
     readonly ordering_key: string | null;
+    /** The limit that its kind had when it was stored; missing if the kind had none. */
+    readonly attempt_limit?: {
+        readonly max_attempts: number;
+        readonly retry_limit: "count" | "time";
+    };
     readonly created_at: number;
     readonly updated_at: number;
     /** The next occurrence in the future; null if the schedule is paused or its times are invalid. */

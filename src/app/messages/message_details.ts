@@ -62,8 +62,8 @@ export function fieldsOf(
     text("on hold", hold === null ? null : holdText(hold, at)),
     // One line is enough here, because the list of attempts shows the whole error.
     text("last error", row.last_error?.includes("\n") ? errorLine(row.last_error) : row.last_error),
-    text("progress", found.sequel.progress),
-    time("progress at", found.sequel.progress_at),
+    text("progress", found.sequel.progress?.value ?? null),
+    time("progress at", found.sequel.progress?.at ?? null),
     text("no result", found.sequel.result_error),
     time("created", row.created_at),
     time("updated", row.updated_at),

@@ -76,7 +76,11 @@ function fieldLines(found: MessageWithHistory, view: PageView): string[] {
     ["destination", row.deliver_to],
     ["kind", row.kind],
     ["body", body === null ? null : compactJson(body)],
-    ["progress", progressText(sequel, view)],
+    // The time comes first, because a long line is cut.
+    [
+      "progress",
+      sequel.progress && `${lasting(sequel.progress.at, view)} ago: ${sequel.progress.value}`,
+    ],
     ["result", sequel.result],
     ["no result", sequel.result_error],
     ["ordering key", row.ordering_key],
@@ -93,14 +97,6 @@ function fieldLines(found: MessageWithHistory, view: PageView): string[] {
     const line = escapeControls(`${name.padEnd(13)}${value}`);
     return view.terminal.columns === null ? line : cut(line, view.terminal.columns);
   });
-}
-
-/** The time comes first, because a long line is cut. */
-function progressText(
-  { progress, progress_at: at }: MessageWithHistory["sequel"],
-  view: PageView,
-): string | null {
-  return at === null ? null : `${lasting(at, view)} ago: ${progress}`;
 }
 
 /** Returns null if the message never expires or has ended. */

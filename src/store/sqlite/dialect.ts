@@ -39,7 +39,6 @@ export const SQLITE: Dialect = {
   totalOf: (status) => `SELECT ${status} FROM main.dispatch_figures WHERE one = 1`,
   whole: `(SELECT ${COLUMNS} FROM main.dispatch_outbox)`,
   joinMessage: `CROSS JOIN main.dispatch_outbox o ON o.seq = f.seq`,
-  joinProgress: `LEFT JOIN main.dispatch_progress p ON p.seq = o.seq`,
   moving: `SELECT seq FROM main.dispatch_moving`,
   movingUnder: `SELECT seq FROM main.dispatch_moving WHERE hold = x.id`,
   lanes: [

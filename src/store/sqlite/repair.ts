@@ -4,7 +4,7 @@ import { invalidSchema, restoreHint } from "../schema_errors.ts";
 import { installCommand } from "./file/ownership.ts";
 import { install, namesIn, replaceDefinitions } from "./migrate.ts";
 import { entriesAt, storedParts } from "./revisions.ts";
-import { DEFINITIONS, dropSql, SCHEMA, toReplace } from "./schema.ts";
+import { DEFINITIONS, dropSql, partsIn, SCHEMA, toReplace } from "./schema.ts";
 import type { Handle } from "./sqlite.ts";
 import { BASELINE_REVISION, readSchemaState, SCHEMA_REVISION, TABLES } from "./version.ts";
 
@@ -34,7 +34,8 @@ export function needsRepair(db: Handle): boolean {
  * Recreates missing views, triggers and indexes in the caller's transaction. An older schema gets
  * them with its upgrade. If no table is left, an empty outbox replaces the leftover views.
  * @returns a warning if data was lost, otherwise null
- * @throws OutboxError `io` if only some tables are lost, because the rest may be worth recovering
+ * @throws OutboxError `io` if some of the other tables are lost, because the rest may be worth
+ *   recovering
  */
 export function repair(db: Handle): string | null {
   const found = storedNames(db);
@@ -51,7 +52,10 @@ export function repair(db: Handle): string | null {
 
   const revision = readSchemaState(db)?.revision;
   const lost = lostTables(db, revision || BASELINE_REVISION);
-  if (lost.length > 0)
+  // No message depends on the progress, so its table may begin anew.
+  const isOnlyProgressLost = lost.length === 1 && lost[0] === "dispatch_progress";
+  if (isOnlyProgressLost) db.run(definitionOf("dispatch_progress"));
+  else if (lost.length > 0)
     throw new OutboxError(
       "io",
       `database ${db.filename} has lost outbox tables: ${lost.join(", ")}`,
@@ -63,6 +67,10 @@ export function repair(db: Handle): string | null {
   const changes = missing.length > 0 ? ["DELETE FROM main.dispatch_aside_lanes"] : [];
   if (revision === SCHEMA_REVISION) replaceDefinitions(db, missing, changes);
   return null;
+}
+
+function definitionOf(name: string): string {
+  return partsIn(SCHEMA).find((part) => part.name === name)?.sql ?? "";
 }
 
 /** The tables of this revision that the database lacks. Those of a later one are unknown. */

@@ -96,7 +96,10 @@ async function messageOf(
   const sequel = {
     ...found.sequel,
     result_error: result_error && hide(result_error),
-    progress: progress && redactedResult(progress, found.row.ack_token),
+    progress: progress && {
+      ...progress,
+      value: redactedResult(progress.value, found.row.ack_token),
+    },
   };
   const lastRetry = found.history.findLastIndex(
     ({ reason_code }) => shortReason(reason_code) === "operator_retry",

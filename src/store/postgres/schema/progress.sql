@@ -1,4 +1,4 @@
--- Writes, reads and deletes the progress that handlers report.
+-- Writes and deletes the progress that handlers report.
 
 -- Stores the values of the claims whose lock tokens still match. `reports` is a list of
 -- `ProgressReport` (../../progress.ts). Outcomes and renewals use the same connection, so this
@@ -34,16 +34,6 @@ BEGIN
     END IF;
   END LOOP;
   RETURN skipped;
-END $$;
-
--- The progress of a message; nulls if it has none. A role that sees only some rows or columns of
--- the messages may not read the table, and gets nulls too.
-CREATE FUNCTION outbox.progress_of(message_seq bigint, OUT at float8, OUT value text)
-LANGUAGE plpgsql STABLE STRICT SET enable_seqscan = off AS $$
-BEGIN
-  IF has_table_privilege('outbox.dispatch_progress'::regclass, 'SELECT') THEN
-    SELECT p.at, p.value INTO at, value FROM outbox.dispatch_progress p WHERE p.seq = message_seq;
-  END IF;
 END $$;
 
 -- Progress goes with its message, whichever program or role deletes that.

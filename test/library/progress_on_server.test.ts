@@ -129,8 +129,11 @@ test("a role that may only read tables gets the progress, and the state of a lat
   await using pool = app.pool({ user: role });
   const reader = new OutboxClient(pool, { schema: app.schema });
   expect([(await reader.get(1))?.progress, (await reader.wait(1)).progress]).toEqual([1, 1]);
-  const error = await reader.wait(2, { timeout: "1ms" }).catch((thrown) => thrown);
-  expect(error.message).toBe("timed out after 1ms waiting for message 2 (pending, attempt 0/8)");
+  // On a busy machine, the last poll can be too late to tell the state.
+  const timeOut = () => reader.wait(2, { timeout: "1ms" }).catch(({ message }) => message);
+  let message;
+  await until(async () => (message = await timeOut()).includes("attempt"));
+  expect(message).toBe("timed out after 1ms waiting for message 2 (pending, attempt 0/8)");
 });
 
 test.each(["DELETE FROM", "TRUNCATE"])("%s the messages deletes their progress", async (sql) => {

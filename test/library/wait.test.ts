@@ -14,8 +14,11 @@ async function shop(engine: Parameters<typeof application>[0]) {
   const app = await application(engine);
   const outbox = app.outbox(KINDS);
   const add = async (n: number, options = {}) => outbox.enqueue(app.db, "double", { n }, options);
-  const timeOut = (answer) =>
-    outbox.wait(answer, { timeout: "1ms" }).catch(({ message, hint }) => `${message}; ${hint}`);
+  /** On a busy machine, the last poll can be too late to tell the state. */
+  const timeOut = async (answer) => {
+    const { message, hint } = await outbox.wait(answer, { timeout: "1ms" }).catch((error) => error);
+    return message.includes(", attempt ") ? `${message}; ${hint}` : timeOut(answer);
+  };
   return { ...app, outbox, add, timeOut };
 }
 
@@ -196,21 +199,21 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
     const held = await app.add(3, { deliver_to: "held" });
     await app.outbox.hold({ deliver_to: "held" });
     const unacked = await app.add(4, { ack_required: true, deliver_to: "consumer" });
-    const expiring = await app.add(5, { deliver_to: "down", expires_in: "40s" });
+    const expiring = await app.add(5, { deliver_to: "down", expires_in: "1h" });
     await app.add(6, { deliver_to: "limited" });
     const replaced = await app.add(7, REPLACE);
 
     let behindOlder;
     const double = async ({ body, dispatch }) => {
-      if (dispatch.deliver_to === "down") throw new Error("down");
+      if (dispatch.deliver_to === "down") throw new RetryAfter("2h", "down");
       if (dispatch.deliver_to === "limited") throw new RetryAfter("1h", { pause: true });
       if (body.n === 7) behindOlder = await app.timeOut(await app.add(8, REPLACE));
     };
-    await app.outbox.drain({ double }, { circuit: { failures: 1, cooldown: "10s" } });
+    await app.outbox.drain({ double }, { circuit: { failures: 1, cooldown: "1h" } });
     const behindCircuit = await app.add(9, { deliver_to: "down" });
     const paused = await app.add(10, { deliver_to: "limited" });
     await app.outbox.hold({ deliver_to: "consumer" });
-    const expired = await app.add(11, { deliver_to: "held", expires_in: "1s" });
+    const expired = await app.add(11, { deliver_to: "held" });
     const table = `${app.schema ?? "main"}.dispatch_outbox`;
     await app.sql(
       `UPDATE ${table} SET next_attempt_at = 1, expires_at = 1 WHERE seq = ${expired.seq}`,

@@ -316,7 +316,8 @@ rareTest("an erasure leaves no earlier value in the file", async () => {
   });
   await app.outbox.purge({ user_id: "7" });
   await app.sql("PRAGMA wal_checkpoint(TRUNCATE)");
-  expect(readFileSync(app.path, "latin1")).not.toMatch(/first-row|last-row/);
+  const { file } = app.db.prepare("PRAGMA database_list").get();
+  expect(readFileSync(file, "latin1")).not.toMatch(/first-row|last-row/);
 });
 
 rareTest("a listener that fails causes one warning, and the wait goes on", async () => {

@@ -14,7 +14,7 @@ export class AttemptProgress {
   private readonly dispatch: Dispatch;
   private readonly writer: Pick<ProgressWriter, "add">;
   private hasEnded = false;
-  /** Resolves when the first problem has been logged; null while there is none. */
+  /** Resolves once the first problem is logged; null while there is none. */
   private logging: Promise<void> | null = null;
 
   constructor(dispatch: Dispatch, writer: Pick<ProgressWriter, "add">) {
@@ -39,7 +39,10 @@ export class AttemptProgress {
   /** Logs only the first problem of the attempt. */
   notStored(cause: unknown): void {
     const problem = `the progress of ${messageName(this.dispatch)} cannot be stored`;
-    this.logging ??= problemText(problem, cause).then(log);
+    // Not even a console that throws may fail the job.
+    this.logging ??= problemText(problem, cause)
+      .then(log)
+      .catch(() => {});
   }
 
   /** Ignores later calls. If it returns a promise, await that, or a line may never be logged. */

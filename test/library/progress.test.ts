@@ -240,6 +240,17 @@ test("a value that cannot be stored is logged once, and leaves the latest good o
   }
 });
 
+rareTest("nor does a console that throws fail the job", async () => {
+  await using app = await shop("memory");
+  using _ = output();
+  console.error = () => {
+    throw new Error("EPIPE");
+  };
+  await app.add();
+  const counts = await app.outbox.drain({ job: ({ progress }) => progress(1n) }, QUIET);
+  expect(counts).toMatchObject({ delivered: 1, retried: 0 });
+});
+
 rareTest("a list that has outgrown the limit is not read again at each call", async () => {
   await using app = await shop("memory");
   using _ = output();

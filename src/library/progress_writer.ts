@@ -1,6 +1,6 @@
 /**
  * Writes the progress of a worker's attempts, or of all calls of one client's `deliver`. It keeps
- * only the latest value of each attempt, which whichever comes first writes:
+ * only the latest value of each attempt, and writes it in whichever of two ways comes first:
  *
  * - A timer writes all values in one commit, and then pauses.
  * - The transaction that writes the attempt's outcome takes its value along.

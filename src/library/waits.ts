@@ -5,12 +5,12 @@
  *
  * A poll answers only the waiters that were there when it began, so none gets a state from before
  * its call. It has four steps, and each asks for all waiters that need it at once:
- * 1. For waiters with a tenant or an `on_progress`, it checks the one and calls the other.
+ * 1. It rejects a tenant's waits for the messages of others, and passes new progress on.
  * 2. It ends the waits whose messages have finished or are gone. Most polls need only this query.
  * 3. A waiter whose message was replaced moves on along the successors. That step is limited, so a
  *    long chain takes several polls and delays nobody else.
- * 4. A waiter whose time is up is told what keeps its message waiting. So it has had one more poll,
- *    and misses nothing that has finished in time.
+ * 4. It rejects the waiters that have timed out, with the reason why each message is unfinished.
+ *    This step comes last, so that none of them misses a message that has finished in time.
  *
  * If the database fails in a way that may pass, the loop connects again. Any other error rejects
  * the waiters.

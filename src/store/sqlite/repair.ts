@@ -1,5 +1,5 @@
 /** Restores the parts of the schema that a tool such as drizzle-kit or Prisma has dropped. */
-import { OutboxError } from "../../core/errors.ts";
+import { invariant, OutboxError } from "../../core/errors.ts";
 import { invalidSchema, restoreHint } from "../schema_errors.ts";
 import { installCommand } from "./file/ownership.ts";
 import { install, namesIn, replaceDefinitions } from "./migrate.ts";
@@ -70,7 +70,9 @@ export function repair(db: Handle): string | null {
 }
 
 function definitionOf(name: string): string {
-  return partsIn(SCHEMA).find((part) => part.name === name)?.sql ?? "";
+  const part = partsIn(SCHEMA).find((each) => each.name === name);
+  invariant(part !== undefined, "the schema defines its own tables");
+  return part.sql;
 }
 
 /** The tables of this revision that the database lacks. Those of a later one are unknown. */
